@@ -104,7 +104,7 @@ func (a *attempt) compare(writes []*write, p places) {
 func (a *attempt) trace(h *history.History, writes []*write, equal, similar places) {
 	unread := func(w *write) bool { return a.mayBeIn(w) && (a.Records == nil || !w.isRead()) }
 	isRetry := func(w *write) bool {
-		return a.BeginsIn(w.Batch) && unread(w) && !w.replaced && !a.precedes(w.Transaction)
+		return a.BeginsIn(w.Batch) && unread(w) && !w.replaced && !a.precedes(w.Transaction) && !rejectsContents(a.Err())
 	}
 	if a.Err() == kerr.MessageTooLarge && a.Sequence == a.LastSequence && a.Records == nil {
 		a.fate = fateMissing // one record cannot be split, so a later batch with its sequence number has other contents
@@ -117,6 +117,12 @@ func (a *attempt) trace(h *history.History, writes []*write, equal, similar plac
 	} else if !slices.ContainsFunc(writes, unread) && h.CoversWritesSince(a.Event) {
 		a.fate = fateMissing
 	}
+}
+
+// rejectsContents reports whether an unchanged retry would get the error again. A later batch with the same sequence number is then
+// another one.
+func rejectsContents(err *kerr.Error) bool {
+	return err == kerr.InvalidRecord || err == kerr.InvalidTimestamp
 }
 
 // precedes reports whether t, which may be nil, is another transaction than that of a, and not an earlier one.

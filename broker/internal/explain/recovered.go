@@ -28,7 +28,7 @@ func (a *Audit) isBeingRetried(r *history.Rejection) bool {
 func (a *Audit) recovered(r *history.Rejection) bool {
 	code := r.Err()
 	switch {
-	case r.Injected || code == nil:
+	case r.Injected || code == nil || rejectsContents(code):
 		return false
 	case code == kerr.TopicAlreadyExists: // programs create their topics at each start
 		return true

@@ -284,3 +284,24 @@ func TestASequenceNumberInALaterTransactionProvesNothing(t *testing.T) {
 		}
 	})
 }
+
+// A client that gives up an invalid batch can use its sequence number for the next record, as franz-go does.
+func TestAnotherRecordDoesNotMakeUpForAnInvalidOne(t *testing.T) {
+	for _, txid := range []string{"", "pay"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, keepForever)
+			p := s.init("shop", txid)
+			s.must(s.send(p))
+			invalid := p.then(1)
+			invalid.value, invalid.at = "from the future", time.Now().Add(48*time.Hour)
+			s.wantRejected(s.send(invalid))
+			s.must(s.send(p.then(1)))
+			if txid != "" {
+				s.must(s.commit(p))
+			}
+			_, text := s.summary(s.events(), 5)
+			wantPhrases(t, text, "with INVALID_TIMESTAMP")
+			wantNone(t, text, "recovered", "stored by another request")
+		})
+	}
+}
