@@ -18,6 +18,19 @@ import (
 
 var consumerRounds = flag.Int("consumers", 4, "how many programs TestGeneratedConsumers draws for each way to commit and to fail")
 
+// reportedPrograms always run, because users have met them.
+var reportedPrograms = map[string]consumerProgram{
+	"a new group begins at the end twice": {
+		commits: afterRecord, reaction: restarts, latest: true, batch: 1, fetchesAhead: true, partitions: 3, hasLate: true,
+	},
+	"Spring's default error handler": {
+		commits: afterPoll, reaction: givesUp, tries: 10, batch: 3, fetchesAhead: true, partitions: 1, bad: position{0, 1},
+	},
+	"Java cannot deserialize a record": {
+		commits: afterPoll, reaction: stopsFetching, batch: 3, partitions: 1, trickles: true, bad: position{0, 1},
+	},
+}
+
 // unseenLosses lists the programs that do not process their bad record, although no request shows that.
 var unseenLosses = map[string]func(*consumerRun) bool{
 	"it skips the record at once, like a program that processes it": func(r *consumerRun) bool { return r.reaction == skips },
@@ -272,6 +285,9 @@ func (c *consumerTrial) try(t *testing.T, p consumerProgram) {
 func TestGeneratedConsumers(t *testing.T) {
 	seed := testseed.Get(t)
 	trial := &consumerTrial{runs: map[consumerProgram]*consumerRun{}, seen: map[string]int{}}
+	for name, p := range reportedPrograms {
+		t.Run(name, func(t *testing.T) { trial.try(t, p) })
+	}
 	for _, round := range sweep.Range(0, *consumerRounds) {
 		random := rand.New(rand.NewPCG(seed, uint64(round)))
 		for _, commits := range commitStyles {
