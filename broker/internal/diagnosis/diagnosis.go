@@ -120,9 +120,12 @@ func (d *Diagnosis) IsHindered() bool {
 	return slices.ContainsFunc(d.findings, func(f finding) bool { return !f.remark })
 }
 
-// Hindrances returns a line without advice on the findings that IsHindered counts and that an account lacks, or "".
+// Hindrances returns a line without advice on the findings that IsHindered counts and that an account lacks, and on a member that
+// has stopped at a record. It returns "" if there are none.
 func (d Diagnosis) Hindrances() string {
-	d.findings = slices.DeleteFunc(slices.Clone(d.findings), func(f finding) bool { return f.remark || f.text == hasNoMembers })
+	d.findings = slices.DeleteFunc(slices.Clone(d.findings), func(f finding) bool {
+		return f.remark && !strings.HasSuffix(f.text, fetchesNoMore) || f.text == hasNoMembers
+	})
 	if !d.HasFindings() {
 		return ""
 	}

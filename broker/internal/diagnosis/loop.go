@@ -107,6 +107,9 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 	if len(d.repeats) == 0 || d.record < f.committed[p] {
 		return nil
 	}
+	if hasMovedOn := history.Newest(d.attempts).Origin().First > d.record; hasMovedOn { // as after a restart at the end
+		return nil
+	}
 	var failures []Failure
 	sinceProgress, refetchedUntil := 0, f.refetchedUntil(p, d.repeats)
 	for i, r := range d.repeats {

@@ -100,3 +100,15 @@ func TestAMemberIsNotBlamedForFetchesThatTheBrokerRefuses(t *testing.T) {
 		s.want(phrases...)
 	})
 }
+
+func TestThePartitionInWhichAMemberHasStoppedIsNamed(t *testing.T) {
+	withEvents(t, "two partitions", func(s stage) {
+		s.fill("wide", 2)
+		c := s.join("classic", "worker", kgo.ConsumeTopics("wide"))
+		done := []*kgo.Record{{Topic: "wide", Offset: 8, LeaderEpoch: -1}, {Topic: "wide", Partition: 1, Offset: 2, LeaderEpoch: -1}}
+		s.must(c.CommitRecords(s.Context(), done...))
+		s.fill("wide", 2)
+		time.Sleep(10 * time.Second)
+		s.want("was sent offset 3 of wide-1", "or fetched from that partition since")
+	})
+}

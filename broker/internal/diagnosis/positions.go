@@ -116,6 +116,9 @@ const (
 	oneShort     = "if the program has processed that record and commits by hand, it must commit the record's offset plus 1"
 )
 
+// fetchesNoMore ends the finding about a member that has stopped at a record.
+const fetchesNoMore = ", or fetched from that partition since"
+
 // activity describes a group that has records left although nothing is known to stop it.
 func activity(f *facts) finding {
 	if len(f.Unread) == 0 || wentBack(f).text != "" {
@@ -125,7 +128,9 @@ func activity(f *facts) finding {
 	if f.advanced > 0 && f.since(f.advanced) < patience && !hasStopped {
 		return finding{text: "it last committed a new offset " + f.ago(f.advanced), remark: true}
 	}
-	found := f.activityIn(f.Unread[0])
+	// A consumer that cannot deserialize a record also stops reading its other partitions.
+	stopped := slices.IndexFunc(f.Unread, func(p progress.Place) bool { return strings.HasSuffix(f.activityIn(p).text, fetchesNoMore) })
+	found := f.activityIn(f.Unread[max(stopped, 0)])
 	if f.advanced > 0 {
 		found.text = strings.TrimSuffix("it last committed a new offset "+f.ago(f.advanced)+"; "+found.text, "; ")
 	}
@@ -157,7 +162,7 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		case f.Type == progress.Share:
 			verb = "acknowledged it"
 		case isLate && standsStill:
-			verb += ", or fetched from that partition since"
+			verb += fetchesNoMore
 		case isLate:
 			found.do = f.commitAdvice(hasCommitted && next == r.End-1 && f.mayHaveCommittedSince(p, r.SentAt(offset).From))
 		}

@@ -22,6 +22,9 @@ const (
 // onlyHeadersDiffer ends each text about fateOtherHeaders.
 const onlyHeadersDiffer = "; only the headers differ"
 
+// notStored is the text of fateMissing.
+const notStored = "not stored: no other request of this client has stored all of them so far"
+
 // text returns f in words. write is the event that has stored the records, if there is one.
 func (f fate) text(write *history.Event) string {
 	switch f {
@@ -30,7 +33,7 @@ func (f fate) text(write *history.Event) string {
 	case fateOtherHeaders:
 		return "with the same keys and values were stored at " + timeOf(write.Event) + onlyHeadersDiffer
 	case fateMissing:
-		return "not stored: no other request of this client has stored all of them so far"
+		return notStored
 	}
 	return "it is not known whether another request has stored them"
 }

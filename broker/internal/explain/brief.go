@@ -94,7 +94,7 @@ func moreLike(entry []Explanation) string {
 	if len(entry) == 1 {
 		return ""
 	}
-	if entry[0].isPassed() {
+	if entry[0].Cause == BeganAgain {
 		var starts []string
 		for _, x := range entry[1:] {
 			starts = append(starts, x.Range.start())

@@ -83,7 +83,7 @@ func drawProgram(random *rand.Rand, commits commitStyle, reaction reaction) cons
 		backoff:    oneOf(random, 0, 1500*time.Millisecond),
 		hasOffsets: oneOf(random, false, false, true), latest: either(), newProtocol: either(),
 		batch: oneOf(random, 1, 3), fetchesAhead: either(),
-		partitions: oneOf[int32](random, 1, 3), trickles: either(), hasLate: either(),
+		partitions: oneOf[int32](random, 1, 1, 3, 7), trickles: either(), hasLate: either(),
 	}
 	if p.hasOffsets || either() {
 		p.old = 2
@@ -215,6 +215,7 @@ func (r *consumerRun) start() *instance {
 		}
 	}
 	r.mu.Unlock()
+	r.isBlocked = r.isBlocked && !r.passed[r.bad]
 	i := &instance{consumerRun: r, next: map[int32]int64{}, done: map[int32]int64{}, lastCommit: time.Now()}
 	alive, kill := context.WithCancel(context.Background())
 	options := append(r.s.optionsFor("app"), kgo.WithContext(alive), kgo.Dialer(r.s.dialWhile(alive)), kgo.WithHooks(r),

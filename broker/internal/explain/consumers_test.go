@@ -54,6 +54,10 @@ var consumerAdvice = []advice{{
 		"Once it has committed, stop it and move it back with oncelog group seek",
 	apply: beginEarliest, harm: (*consumerRun).hasMissedRecords, applies: always,
 }, {
+	text: "if the program had not processed the records, and the group needs them, set auto.offset.reset=earliest. " +
+		"Once it has committed, stop it and move it back with oncelog group seek",
+	apply: beginEarliest, harm: (*consumerRun).hasMissedRecords, applies: always,
+}, {
 	text: "if it needs them, set auto.offset.reset=earliest", apply: beginEarliest, harm: (*consumerRun).hasMissedRecords, applies: always,
 }, {
 	text: "if the program fails on this record or a later one of its batch, catch the error, limit the retries, and then " +
@@ -151,7 +155,22 @@ func (r *consumerRun) isTrue(x explain.Explanation, text string, at position) bo
 	return false
 }
 
-var deliveriesClaim = regexp.MustCompile(`was sent offset (\d+) of orders-(\d) (\d+) times(, and then committed past it|, and has not)?`)
+// deliveriesClaim matches the count for one record of a list.
+var deliveriesClaim = regexp.MustCompile(`offset (\d+) of orders-(\d) (\d+) times`)
+
+func (r *consumerRun) wantTrueCounts(t *testing.T, text string) {
+	for line := range strings.Lines(text) {
+		for _, m := range deliveriesClaim.FindAllStringSubmatch(line, -1) {
+			offset, err := strconv.ParseInt(m[1], 10, 64)
+			r.s.must(err)
+			at := position{int32(m[2][0] - '0'), offset}
+			committed, sent := r.committed[at.partition], r.timesSent(at)
+			if isCommitted := committed > offset && !r.passed[at]; m[3] != fmt.Sprint(sent) || isCommitted != strings.Contains(line, "then committed") {
+				t.Errorf("%v was sent %d times, and the group's offset is %d, so this is false: %s", at, sent, committed, line)
+			}
+		}
+	}
+}
 
 func (r *consumerRun) wantNothingFalse(t *testing.T, summary *explain.Summary) {
 	for _, x := range slices.Concat(summary.Entries...) {
@@ -167,15 +186,7 @@ func (r *consumerRun) wantNothingFalse(t *testing.T, summary *explain.Summary) {
 			}
 		}
 	}
-	for _, m := range deliveriesClaim.FindAllStringSubmatch(r.why+r.brief, -1) {
-		offset, err := strconv.ParseInt(m[1], 10, 64)
-		r.s.must(err)
-		at := position{int32(m[2][0] - '0'), offset}
-		isCommitted := r.committed[at.partition] > offset
-		if m[3] != fmt.Sprint(r.timesSent(at)) || isCommitted != strings.Contains(m[4], "committed") {
-			t.Errorf("%v was sent %d times, and the group's offset is %d, so this is false: %s", at, r.timesSent(at), r.committed[at.partition], m[0])
-		}
-	}
+	r.wantTrueCounts(t, r.why+r.brief)
 	if len(summary.Unknown) > 0 {
 		t.Errorf("the history is complete, but: %q", summary.Unknown)
 	}
@@ -239,6 +250,9 @@ func (c *consumerTrial) check(t *testing.T, p consumerProgram) (r *consumerRun, 
 		r.wantNothingFalse(t, summary)
 		r.wantNoEntryForEndedRetries(t, summary)
 		r.wantProofsNamed(t, r.brief)
+		if r.standsAtBadRecord() {
+			wantPhrases(t, r.brief, fmt.Sprintf("offset %d of orders-0", r.bad.offset))
+		}
 		if r.wantProofsNamed(t, r.why) {
 			c.seen["with a proof"]++
 		} else {

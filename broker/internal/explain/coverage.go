@@ -125,7 +125,7 @@ func (c *coverage) compareAborted(commits []*history.Commit) {
 		case t.End.Before(reported): // the newest finding includes it
 			continue
 		}
-		c.add(InputPassed, first, again, source, t, c.whyPassed(t, passed))
+		c.add(InputPassed, first, again, source, t, c.whyPassed(t, passed, first, source))
 		settled, reported = again, passed.Event
 	}
 }
@@ -257,7 +257,8 @@ func (c *coverage) hasHandedOver(source *readers.Range, t *history.Transaction, 
 	return records > 0 && c.isAbortForRebalance(source, t.End) && resultsOf(t) <= records*c.fanOut(source.Group)
 }
 
-func (c *coverage) whyPassed(t *history.Transaction, passed *history.Commit) reason {
+// whyPassed returns the reason why the commit passed has skipped the input of t, which source has sent from the offset first on.
+func (c *coverage) whyPassed(t *history.Transaction, passed *history.Commit, first int64, source *readers.Range) reason {
 	why := reason{cause: NoSeekBack, events: evidence{t.End, passed.Event}}
 	why.do = "if results are missing, seek back to the group's committed offsets after each abort. " +
 		"To process these records, use oncelog group seek"
@@ -267,6 +268,9 @@ func (c *coverage) whyPassed(t *history.Transaction, passed *history.Commit) rea
 	}
 	why.text += fmt.Sprintf(". The group committed offset %d without fetching them again. "+
 		"The aborted results are missing, unless the program repeated the work from memory", passed.Offset)
+	if hasGivenUp := len(c.sentBy(source.First, t.End)) >= minAttempts && source.First >= first; hasGivenUp { // it does seek back
+		why.do = "if the program should not have given up on these records, move the group back with oncelog group seek"
+	}
 	if passed.Transaction == nil {
 		why.cause, why.do = CommittedOutside, offsetsInside+". Also, "+why.do
 	}

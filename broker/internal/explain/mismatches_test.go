@@ -235,3 +235,17 @@ func TestAnUncleanElection(t *testing.T) {
 		}
 	})
 }
+
+// A program that has gone back for two aborts, and not for the third, has given up on its input.
+func TestOnlyAProgramThatNeverSeeksIsToldToSeek(t *testing.T) {
+	for script, isTold := range map[string]bool{"commit no-seek commit": true, "commit abort abort no-seek commit": false} {
+		underBothProtocols(t, script, func(t *testing.T, tv1 bool) {
+			p := newPipeline(t, 1, tv1)
+			p.play(script)
+			_, text := p.summary(p.events(), 5)
+			if wantPhrases(t, text, "not fetched again after an abort"); strings.Contains(text, "seek back") != isTold {
+				t.Errorf("want the advice to seek back: %t, got:\n%s", isTold, text)
+			}
+		})
+	}
+}

@@ -1,9 +1,11 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/history"
@@ -17,16 +19,16 @@ import (
 const (
 	// minAttempts is how many deliveries such a record needs. A consumer that has only fetched it ahead gets it twice.
 	minAttempts = 3
-	// maxRetryLines limits the lines. The last one counts those that are left out.
-	maxRetryLines = 5
+	// maxRetries limits the records that the lines name. It is high, because an error handler also seeks back in the other partitions.
+	maxRetries = 50
 )
 
 // A retry is a record at which one reader has made at least minAttempts attempts.
 type retry struct {
 	*Range      // its newest repeat
 	deliveries  int
-	isCommitted bool
-	isDiagnosed bool // the line of its group already names it
+	outcome     string // a clause that follows the count, or ""
+	isDiagnosed bool   // the line of its group already names it
 }
 
 // is reports whether r is the record of the loop in d.
@@ -45,16 +47,32 @@ func (x *Explanation) isRetry() bool {
 	return x.Problem == Redelivered && !isInterruption && !isExempt && !r.from.in.wasCommitted(r.from.Finding)
 }
 
-// offsetOf returns the committed offset of a reader, or -1. The history of fetches lacks transactions, and outlasts the events.
-func (p *readership) offsetOf(reader *readers.Reader) int64 {
-	if c := history.Last(p.commits(reader.Group), (*history.Commit).TookEffect); c != nil {
-		return c.Offset
+// The outcomes that end the attempts.
+const (
+	thenPassed    = ", and then passed it without a commit"
+	thenCommitted = ", and then committed past it. " +
+		"The program may have given up on such a record, processed it in the end, or only fetched it ahead"
+)
+
+// outcome returns a clause that says what the group has done after its attempts at the record c.First, or "" if there is no group.
+func (c *candidate) outcome() string {
+	offset := c.reader.Committed // the history of fetches lacks transactions, but outlasts the events
+	if last := history.Last(c.in.commits(c.reader.Group), (*history.Commit).TookEffect); last != nil {
+		offset = last.Offset
 	}
-	return reader.Committed
+	switch {
+	case c.reader.Group == "":
+		return ""
+	case slices.ContainsFunc(c.in.passedBy(c.reader), func(f readers.Finding) bool { return f.First <= c.First && c.First < f.End }):
+		return thenPassed
+	case offset > c.First:
+		return thenCommitted
+	}
+	return ", and has not committed past it"
 }
 
-// findRetries returns the retries among the problems of consumers, those with the most deliveries first. rest holds the problems
-// without the seeks to a record that the group has then committed past.
+// findRetries returns the retries among the problems of consumers, in the order in which their attempts ended: a handler that gives
+// up on a record fetches the other partitions once more. rest holds the problems without the seeks of attempts that have ended.
 func findRetries(problems []Explanation) (found []retry, rest []Explanation) {
 	repeats, hasEnded := map[string][]*Range{}, map[*Range]bool{}
 	for _, x := range problems {
@@ -65,34 +83,39 @@ func findRetries(problems []Explanation) (found []retry, rest []Explanation) {
 	for _, key := range slices.Sorted(maps.Keys(repeats)) {
 		if same := repeats[key]; 1+len(same) >= minAttempts {
 			c := same[0].from
-			isCommitted := c.in.offsetOf(c.reader) > c.First
-			found = append(found, retry{Range: same[0], deliveries: len(readers.Containing(c.reader.Ranges, c.First)), isCommitted: isCommitted})
+			r := retry{Range: same[0], deliveries: len(readers.Containing(c.reader.Ranges, c.First)), outcome: c.outcome()}
+			found = append(found, r)
 			for _, one := range same {
-				hasEnded[one] = isCommitted
+				hasEnded[one] = r.outcome == thenCommitted || r.outcome == thenPassed
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b retry) int { return b.deliveries - a.deliveries })
+	slices.SortStableFunc(found, func(a, b retry) int { return cmp.Compare(a.subject.At, b.subject.At) })
 	return found, slices.DeleteFunc(problems, func(x Explanation) bool { return x.Cause == Repositioned && hasEnded[x.Range] })
 }
 
-// retryLines returns a printable line for each of the first records.
+// retryLines returns a printable line for the records of each reader that have the same outcome.
 func retryLines(all []retry) (lines []string) {
-	for _, r := range all[:min(len(all), maxRetryLines)] {
-		count := timesInWords(r.deliveries)
+	var keys [][2]string
+	records := map[[2]string][]string{}
+	for _, r := range all[:min(len(all), maxRetries)] {
+		key, count := [2]string{r.reader, r.outcome}, timesInWords(r.deliveries)
 		if mayBeMore := r.from.in.missing != "" || r.Group == "" || len(r.from.reader.Possible) > 0; mayBeMore {
 			count = "at least " + count
 		}
-		line := fmt.Sprintf("%s was sent %s %s", capital(r.reader), r.start(), count)
-		if r.isCommitted {
-			line += ", and then committed past it"
-		} else if r.Group != "" {
-			line += ", and has not committed past it"
+		if records[key] = append(records[key], r.start()+" "+count); len(records[key]) == 1 {
+			keys = append(keys, key)
 		}
-		lines = append(lines, protocol.Printable(line+"."))
 	}
-	if more := len(all) - len(lines); more > 0 {
-		lines[len(lines)-1] += fmt.Sprintf(" Not shown: %s with at least %d deliveries.", protocol.Count(more, "more record"), minAttempts)
+	for _, key := range keys {
+		outcome := key[1]
+		if len(records[key]) > 1 {
+			outcome = strings.Replace(outcome, " it", " them", 1)
+		}
+		lines = append(lines, protocol.Printable(capital(key[0])+" was sent "+strings.Join(records[key], ", ")+outcome+"."))
+	}
+	if more := len(all) - maxRetries; more > 0 {
+		lines[len(lines)-1] += fmt.Sprintf(" Not shown: %s with repeated attempts.", protocol.Count(more, "later record"))
 	}
 	return lines
 }

@@ -26,6 +26,7 @@ const (
 	Repositioned        Cause = "the consumer asked for another offset"
 	NotAccepted         Cause = "the worker did not accept the records"
 	BeganLater          Cause = "the group began after the records"
+	BeganAgain          Cause = "the group had no committed offset when its next consumer began"
 	DeletedUnread       Cause = "the records were deleted before they were read"
 	Unexplained         Cause = "the events do not show the cause"
 )
@@ -33,8 +34,7 @@ const (
 const (
 	safeToRepeat  = "make the work safe to repeat: store each event's id with its result, and skip a record that is already there"
 	moveBack      = "if the group needs the records, stop it and move it back with oncelog group seek"
-	beginEarliest = "if the group needs the records, " + library.SetEarliest +
-		". Once it has committed, stop it and move it back with oncelog group seek"
+	beginEarliest = library.SetEarliest + ". Once it has committed, stop it and move it back with oncelog group seek"
 )
 
 // An evidence lists the events that show a cause.
@@ -236,7 +236,8 @@ func (p *readership) isOneShort(f readers.Finding) bool {
 	sent := f.After.SentAt(newest.Offset).To
 	hasSettled := newest.Offset == f.First || f.After.Last.At-sent > settleTime
 	isOfPredecessor := newest.Member != f.After.Member && newest.Member == f.Before.Member
-	return hasSettled && !isOfPredecessor && len(history.During(commits, sent, newest.At)) > 0
+	hasFetchedOn := max(f.Before.Position, f.After.Position) > f.First // or else it may be unable to deserialize the record
+	return hasSettled && hasFetchedOn && !isOfPredecessor && len(history.During(commits, sent, newest.At)) > 0
 }
 
 // whyResumed returns the reason for a repeat by a consumer that began at the group's committed offset.
@@ -299,6 +300,15 @@ func (p *readership) whyRedelivered(f readers.Finding) reason {
 	return reason{NotAccepted, e.Return(), n.do, evidence{returned}}
 }
 
+// whyBeganAgain returns the reason why a group has passed the offsets of f without a commit.
+func whyBeganAgain(f readers.Finding) reason {
+	text := fmt.Sprintf("it had no committed offset, and began at offset %d", f.After.First)
+	if f.First < f.After.LogStart {
+		return reason{BeganAgain, fmt.Sprintf("%s. The records before offset %d had been deleted", text, f.After.LogStart), "", nil}
+	}
+	return reason{BeganAgain, text, "if the program had not processed the records, and the group needs them, " + beginEarliest, nil}
+}
+
 // whySkipped returns the reason why a reader has passed the offsets of f.
 func (p *readership) whySkipped(f readers.Finding) reason {
 	after := f.After
@@ -315,8 +325,8 @@ func (p *readership) whySkipped(f readers.Finding) reason {
 		}
 		return reason{OffsetMoved, fmt.Sprintf("it went on at its committed offset %d", f.End), moveBack, nil}
 	case after.LookedUp && after.GroupOffset < 0:
-		text := fmt.Sprintf("it had no committed offset, and began at offset %d", after.First)
-		return reason{BeganLater, text, beginEarliest, nil}
+		text := fmt.Sprintf("it had no committed offset, and began at offset %d", f.End)
+		return reason{BeganLater, text, "if the group needs the records, " + beginEarliest, nil}
 	case f.Before == nil && after.Share:
 		return reason{BeganLater, fmt.Sprintf("it began at offset %d", f.End), beginBefore, nil}
 	case f.Before == nil:

@@ -60,9 +60,7 @@ type candidate struct {
 	reader  *readers.Reader
 	in      *readership
 	subject event.Event
-	why     reason // of a mismatch; others are explained only if they are listed
-
-	isPassed bool // the group was sent the records that it has skipped
+	why     reason // of a mismatch, or of passed records; others are explained only if they are listed
 }
 
 // ReadingProblems explains the newest ranges, at most limit, that readers were sent again or have skipped. q.Topic
@@ -194,17 +192,23 @@ func (p *readership) candidates(reader *readers.Reader) (found []*candidate) {
 				add(Skipped, f, f.After.Began.At)
 			}
 		}
-		for _, f := range p.passedBy(reader) {
-			add(Skipped, f, f.After.Began.At)
-			history.Newest(found).isPassed = true
-		}
+	}
+	for _, f := range p.passedBy(reader) {
+		add(Skipped, f, f.After.Began.At)
+		history.Newest(found).why = whyBeganAgain(f)
 	}
 	return found
 }
 
-// passedBy returns the offsets that a group has passed without a commit. A group that was deleted also finds no offset.
-func (p *readership) passedBy(reader *readers.Reader) []readers.Finding {
-	return slices.DeleteFunc(reader.Passed(), p.wasCommitted)
+// passedBy returns the offsets that a group has passed without a commit. It can have committed earlier ones, if its offsets were
+// then deleted or have expired.
+func (p *readership) passedBy(reader *readers.Reader) (found []readers.Finding) {
+	for _, f := range reader.Passed() {
+		if f.First = max(f.First, p.committedBetween(f)); f.First < f.End && p.missing == "" {
+			found = append(found, f)
+		}
+	}
+	return found
 }
 
 // namesakeFor returns a range with the same client id that began to fetch the skipped offsets of f since f.Before, or nil.
@@ -283,12 +287,11 @@ func (c *candidate) explain() Explanation {
 	case InputRepeated:
 		r.title = fmt.Sprintf("%s covered by two committed transactions of %s", subject, nameOf(c.reader))
 	case Skipped:
-		why = c.in.whySkipped(c.Finding)
-		r.title = fmt.Sprintf("%s never sent to %s", subject, nameOf(c.reader))
-		if c.isPassed {
-			r.title = fmt.Sprintf("%s sent to %s, but passed without a commit", subject, nameOf(c.reader))
+		r.title = fmt.Sprintf("%s sent to %s, but passed without a commit", subject, nameOf(c.reader))
+		if why.cause != BeganAgain {
+			why = c.in.whySkipped(c.Finding)
+			r.title, r.Text = fmt.Sprintf("%s never sent to %s", subject, nameOf(c.reader)), why.text
 		}
-		r.Text = why.text
 	default:
 		why, r.habit = c.in.judgeRepeat(c.Finding)
 		r.ending = c.Ending()

@@ -159,10 +159,22 @@ func (p *readership) hadNoTimeToCommit(f readers.Finding) bool {
 }
 
 // wasCommitted reports whether the group had committed past f.First before it got that record again.
-func (p *readership) wasCommitted(f readers.Finding) bool {
-	passes := func(c *history.Commit) bool { return c.Offset > f.First && c.TookEffect() }
-	return slices.ContainsFunc(between(p.commits(f.After.Group), f.Before.Began.At, f), passes) ||
-		slices.ContainsFunc(p.fetches.Partition(p.partition).Commits, f.WasCommittedBy)
+func (p *readership) wasCommitted(f readers.Finding) bool { return p.committedBetween(f) > f.First }
+
+// committedBetween returns the highest offset that the group has committed after f.Before began and before f.After did, or -1.
+func (p *readership) committedBetween(f readers.Finding) int64 {
+	highest := int64(-1)
+	for _, c := range between(p.commits(f.After.Group), f.Before.Began.At, f) {
+		if c.TookEffect() {
+			highest = max(highest, c.Offset)
+		}
+	}
+	for _, c := range p.fetches.Partition(p.partition).Commits {
+		if f.WasCommittedBy(c) {
+			highest = max(highest, c.End)
+		}
+	}
+	return highest
 }
 
 // hadCommitted reports whether the consumer of f.Before had committed in any partition before the repeat.

@@ -444,3 +444,21 @@ func TestACommitAfterTheLookupDoesNotHideARebalance(t *testing.T) {
 		wantPhrases(t, text, "offsets 2-9 were sent to group g again", "the group rebalanced before", "when partitions are revoked")
 	})
 }
+
+// A timer commits the offset of a record that no member can deserialize. None of them fetches the next offset.
+func TestAConsumerThatStopsAtTheLastRecordIsNotOneShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.sendValues(0, 1, "bad")
+		for range 2 {
+			c, err := kgo.NewClient(s.optionsFor("kgo", kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
+			s.must(err)
+			time.Sleep(5 * time.Second)
+			s.must((&consumer{Client: c}).commitAt(0))
+			c.Close()
+		}
+		_, text := s.summary(s.ring.Kept(), 5)
+		wantPhrases(t, text, "Sent again after a clean stop")
+		wantNone(t, text, "offset + 1")
+	})
+}

@@ -305,3 +305,18 @@ func TestAnotherRecordDoesNotMakeUpForAnInvalidOne(t *testing.T) {
 		})
 	}
 }
+
+func TestOtherHeadersDoNotHideAnEarlierLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		p := sending{id: -1, epoch: -1, first: -1, value: "lost", headers: traced("first")}
+		s.fail(p)
+		p.value = "repeated"
+		s.fail(p)
+		p.headers = traced("second")
+		s.must(s.send(p))
+		summary, text := s.summary(s.events(), 5)
+		wantPhrases(t, text, "not stored", onlyHeaders)
+		wantPhrases(t, explain.Brief(summary, false), "not stored", onlyHeaders)
+	})
+}

@@ -81,13 +81,11 @@ func rank(a *Audit, wanted func(*event.Event) bool, reading []Explanation, unkno
 	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
 	entries := map[string]int{}
 	for _, x := range found {
-		key := fmt.Sprintln(x.severity(), x.Problem, x.Cause, x.causeText())
+		key := fmt.Sprintln(x.severity(), x.Problem, x.Cause, x.causeText(), x.Records == notStored)
 		switch {
 		case x.Range != nil && x.Range.habit != noHabit:
 			s.habitual = append(s.habitual, x)
 			continue
-		case x.isPassed():
-			key = "passed"
 		case x.Stopped != nil:
 			key = x.title()
 		case x.Cause == MissingPermission, x.Cause == AfterReset:
@@ -142,7 +140,7 @@ func (x *Explanation) severity() int {
 		return noProgress
 	case x.mayBeDuplicate():
 		return possibleHarm
-	case x.Problem == Equal, x.Cause == BeganLater:
+	case x.Problem == Equal, x.Cause == BeganLater, x.Cause == BeganAgain:
 		return oftenIntended
 	case x.Problem == Unknown, x.Problem == Skipped, x.mayBeLoss, x.Cause == MaybeSendFailed:
 		return possibleHarm
@@ -219,11 +217,6 @@ func entryText(entry []Explanation) string {
 	return b.String()
 }
 
-// isPassed reports whether x is about records that a group was sent, and has passed without a commit.
-func (x *Explanation) isPassed() bool {
-	return x.Range != nil && x.Range.from != nil && x.Range.from.isPassed
-}
-
 // concerns returns what distinguishes x from the other problems of its entry.
 func (x *Explanation) concerns() string {
 	e := x.event()
@@ -231,7 +224,7 @@ func (x *Explanation) concerns() string {
 	if e.Group != "" {
 		text = "group " + e.Group
 	}
-	if x.isPassed() {
+	if x.Cause == BeganAgain {
 		text += " at " + x.Range.start()
 	} else if e.Topic != "" {
 		text += " in " + e.Topic

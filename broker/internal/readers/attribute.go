@@ -14,6 +14,7 @@ type attribution struct {
 	ranges  []*Range // oldest first
 	owners  map[string][]*owner
 	commits []logread.FetchEntry
+	writes  []*history.Batch
 }
 
 // byOwners gives each range to the owner that fits best, unless one of another group fits as well.

@@ -91,6 +91,7 @@ func Assuming(group string, fetches *logread.FetchHistory, topic string, partiti
 func attribute(fetches *logread.FetchHistory, topic string, partition int32, h *history.History) *attribution {
 	p := fetches.Partition(partition)
 	a := &attribution{commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
+	a.writes = h.Partition(history.PartitionID{Topic: topic, Partition: partition}).Batches
 	for _, e := range slices.Concat(shareStarts(topic, partition, h), p.Ranges) {
 		a.ranges = append(a.ranges, &Range{FetchEntry: e, Share: e.Group != ""})
 	}
@@ -208,12 +209,14 @@ func (r *Reader) Skips() (found []Finding) {
 }
 
 // Passed returns the offsets that a group was sent, and was not sent again although its next consumer found no committed offset.
+// A consumer that seeks before it is sent anything keeps its offsets elsewhere.
 func (r *Reader) Passed() (found []Finding) {
 	for i := 1; i < len(r.Ranges); i++ {
 		before, after := r.Ranges[i-1], r.Ranges[i]
 		beganAnew := after.LookedUp && after.GroupOffset < 0 && (after.Reassigned || after.owner != before.owner)
-		first, end := max(before.Origin().First, after.LogStart), min(before.End, after.First)
-		if !beganAnew || first >= end {
+		hasOwnOffsets := after.First == after.End && after.next != nil && !after.next.LookedUp && after.next.First != after.End
+		first, end := before.Origin().First, min(before.End, after.First)
+		if !beganAnew || hasOwnOffsets || first >= end {
 			continue
 		}
 		if later := slices.Concat(r.Ranges[i:], r.Possible); len(Containing(later, first)) == 0 {

@@ -3,6 +3,8 @@ package readers
 import (
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
 )
 
@@ -58,20 +60,64 @@ func (o *owner) lookupBetween(previous, r *Range) (offset int64, lookup logread.
 	return offset, logread.FetchEntry{Began: newest}, known
 }
 
-// splitAtReturn ends r where its member lost the partition, if it got it back and resumed at just that offset. The broker has then
-// seen consecutive fetches, although another member has read in between.
+// splitAtReturn ends r where its consumer lost the partition, if it got it back and began at just the offset where it had stopped.
+// The broker has then seen consecutive fetches, although another member has read in between, or the consumer has found no committed
+// offset, and has begun at the end of the log.
 func (a *attribution) splitAtReturn(r *Range) {
-	next := r.owner.nextTerm()
-	if next == nil || r.Began.After(next.Began) {
-		return
+	for _, assignment := range r.owner.returns() {
+		if r.Began.After(assignment.Began) || !r.Last.After(assignment.Began) {
+			continue
+		}
+		lookup := history.First(r.owner.lookups, func(e *logread.FetchEntry) bool { return e.Began.After(assignment.Began) })
+		if lookup == nil || !r.Last.After(lookup.Began) {
+			continue
+		}
+		offset, lost := lookup.First, assignment.Began
+		if next := r.owner.successor; next != nil && lost.After(next.Began) {
+			lost = next.Began
+		}
+		if offset < 0 && lookup.Began.At-assignment.Began.At < NoticeTime {
+			offset = a.endBefore(r, lookup.Began.At)
+		} else if isReturn := assignment.Began.After(lost) && r.resumesAfter(lookup); !isReturn {
+			continue
+		}
+		if offset > r.First || lookup.First >= 0 {
+			rest := r.splitAt(offset, lost, lookup.Began)
+			i, _ := slices.BinarySearchFunc(a.ranges, rest, byBeginning)
+			a.ranges = slices.Insert(a.ranges, i, rest)
+			return
+		}
 	}
-	lookup := next.firstLookup()
-	if lookup == nil || !r.resumesAfter(lookup) {
-		return
+}
+
+// returns lists the assignments with which the consumer of o may have begun anew, oldest first: those that confirm its first one,
+// and the next with its member id or, if it had to join again, on its connection.
+func (o *owner) returns() []logread.FetchEntry {
+	next := o.nextTerm()
+	for later := o.successor; next == nil && later != nil; later = later.successor {
+		if later.Node == o.Node && later.Conn == o.Conn {
+			next = later
+		}
 	}
-	rest := r.splitAt(lookup)
-	i, _ := slices.BinarySearchFunc(a.ranges, rest, byBeginning)
-	a.ranges = slices.Insert(a.ranges, i, rest)
+	if next == nil {
+		return o.assignments
+	}
+	return append(slices.Clip(o.assignments), next.FetchEntry)
+}
+
+// endBefore returns the offset that r had reached at the given time. Within a span, only the writes can show it.
+func (a *attribution) endBefore(r *Range, at int64) int64 {
+	end := r.End
+	for _, s := range slices.Backward(r.Spans) {
+		if s.To <= at {
+			break
+		}
+		if w := history.Newest(history.During(a.writes, 0, at)); w != nil && s.From <= at {
+			return min(end, max(s.First, w.LastOffset+1))
+		}
+		end = s.First
+	}
+	return end
 }
 
 // resumesAfter reports whether r was sent the offset that a lookup has returned only after that lookup.
@@ -79,14 +125,14 @@ func (r *Range) resumesAfter(lookup *logread.FetchEntry) bool {
 	return r.Last.After(lookup.Began) && r.Contains(lookup.First) && r.SentAt(lookup.First).To >= lookup.Began.At
 }
 
-// splitAt ends r at the offset that a lookup has returned, and returns the rest, which begins just after that lookup.
-func (r *Range) splitAt(lookup *logread.FetchEntry) *Range {
+// splitAt ends r at an offset, just before the time lost. It returns the rest, which begins just after the time resumed.
+func (r *Range) splitAt(offset int64, lost, resumed fetching.Stamp) *Range {
 	rest := &Range{FetchEntry: r.FetchEntry}
 	rest.Group, rest.Member = "", ""
-	rest.First, rest.Began = lookup.First, lookup.Began
+	rest.First, rest.Began = offset, resumed
 	rest.Began.Sequence++
-	r.End, r.Position = rest.First, rest.First
-	if r.Last = r.owner.successor.Began; r.Began.After(r.Last) {
+	r.End, r.Position, r.Last = offset, offset, lost
+	if r.Last.Sequence--; r.Began.After(r.Last) {
 		r.Last = r.Began
 	}
 	rest.Spans = slices.Clone(r.Spans)
