@@ -99,7 +99,7 @@ func moreLike(entry []Explanation) string {
 		for _, x := range entry[1:] {
 			starts = append(starts, x.Range.start())
 		}
-		return " (also at " + protocol.Printable(firstNames(starts)) + ")"
+		return " (also at " + protocol.Printable(firstOf(starts, maxStarts)) + ")"
 	}
 	return fmt.Sprintf(" (and %d more like this)", len(entry)-1)
 }

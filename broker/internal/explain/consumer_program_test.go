@@ -6,11 +6,14 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/logread"
 )
 
 // This file has the consumer that TestGeneratedConsumers generates. It keeps its own lists of what it has done.
@@ -152,7 +155,19 @@ func runConsumer(t *testing.T, p consumerProgram) *consumerRun {
 	r.writeLive()
 	<-ctx.Done()
 	time.Sleep(3 * time.Second) // until its last step is over
+	r.forgetUnfetched()
 	return r
+}
+
+// forgetUnfetched removes the records from r.passed behind which no fetch has begun. An instance can fail in one partition before it
+// has found the end of another.
+func (r *consumerRun) forgetUnfetched() {
+	histories, err := logread.FetchHistories(r.s.t.Context(), r.s.client("asks"), topic)
+	r.s.must(err)
+	maps.DeleteFunc(r.passed, func(at position, _ bool) bool {
+		isBehind := func(e logread.FetchEntry) bool { return e.First > at.offset }
+		return !slices.ContainsFunc(histories[topic].Partition(at.partition).Ranges, isBehind)
+	})
 }
 
 // prepare creates the topics, the old records and the group's offsets.

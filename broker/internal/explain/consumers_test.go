@@ -147,6 +147,8 @@ func (r *consumerRun) isTrue(x explain.Explanation, text string, at position) bo
 	switch sent := r.timesSent(at); x.Problem {
 	case explain.Skipped:
 		return map[bool]bool{true: sent == 0, false: r.passed[at]}[strings.Contains(text, "never sent")]
+	case explain.InputPassed:
+		return r.passed[at]
 	case explain.Redelivered:
 		return sent > 1
 	case explain.Stuck:

@@ -268,6 +268,10 @@ func (c *coverage) whyPassed(t *history.Transaction, passed *history.Commit, fir
 	}
 	why.text += fmt.Sprintf(". The group committed offset %d without fetching them again. "+
 		"The aborted results are missing, unless the program repeated the work from memory", passed.Offset)
+	if f, beganAgain := c.passedAt(c.reader, first); beganAgain { // it had no offset to seek back to
+		why.do = whyBeganAgain(f).do
+		return why
+	}
 	if hasGivenUp := len(c.sentBy(source.First, t.End)) >= minAttempts && source.First >= first; hasGivenUp { // it does seek back
 		why.do = "if the program should not have given up on these records, move the group back with oncelog group seek"
 	}

@@ -19,8 +19,8 @@ import (
 const (
 	// minAttempts is how many deliveries such a record needs. A consumer that has only fetched it ahead gets it twice.
 	minAttempts = 3
-	// maxRetries limits the records that the lines name. It is high, because an error handler also seeks back in the other partitions.
-	maxRetries = 50
+	// maxStarts limits the records that are named. It is high, because an error handler also seeks back in the other partitions.
+	maxStarts = 50
 )
 
 // A retry is a record at which one reader has made at least minAttempts attempts.
@@ -60,10 +60,10 @@ func (c *candidate) outcome() string {
 	if last := history.Last(c.in.commits(c.reader.Group), (*history.Commit).TookEffect); last != nil {
 		offset = last.Offset
 	}
-	switch {
+	switch _, isPassed := c.in.passedAt(c.reader, c.First); {
 	case c.reader.Group == "":
 		return ""
-	case slices.ContainsFunc(c.in.passedBy(c.reader), func(f readers.Finding) bool { return f.First <= c.First && c.First < f.End }):
+	case isPassed:
 		return thenPassed
 	case offset > c.First:
 		return thenCommitted
@@ -98,7 +98,7 @@ func findRetries(problems []Explanation) (found []retry, rest []Explanation) {
 func retryLines(all []retry) (lines []string) {
 	var keys [][2]string
 	records := map[[2]string][]string{}
-	for _, r := range all[:min(len(all), maxRetries)] {
+	for _, r := range all[:min(len(all), maxStarts)] {
 		key, count := [2]string{r.reader, r.outcome}, timesInWords(r.deliveries)
 		if mayBeMore := r.from.in.missing != "" || r.Group == "" || len(r.from.reader.Possible) > 0; mayBeMore {
 			count = "at least " + count
@@ -114,7 +114,7 @@ func retryLines(all []retry) (lines []string) {
 		}
 		lines = append(lines, protocol.Printable(capital(key[0])+" was sent "+strings.Join(records[key], ", ")+outcome+"."))
 	}
-	if more := len(all) - maxRetries; more > 0 {
+	if more := len(all) - maxStarts; more > 0 {
 		lines[len(lines)-1] += fmt.Sprintf(" Not shown: %s with repeated attempts.", protocol.Count(more, "later record"))
 	}
 	return lines

@@ -279,12 +279,10 @@ func (s sentRecord) mismatch(n *narrator, reader *readers.Reader) {
 
 // passed adds a sentence about a record that the group has passed without a commit, and replaces the advice.
 func (s sentRecord) passed(n *narrator, reader *readers.Reader) {
-	for _, f := range s.passedBy(reader) {
-		if f.First <= s.offset && s.offset < f.End {
-			why := whyBeganAgain(f)
-			n.addf("The group then passed it without a commit: %s.", why.text)
-			n.do = why.do
-		}
+	if f, isPassed := s.passedAt(reader, s.offset); isPassed {
+		why := whyBeganAgain(f)
+		n.addf("The group then passed it without a commit: %s.", why.text)
+		n.do = why.do
 	}
 }
 

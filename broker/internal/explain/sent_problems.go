@@ -161,8 +161,10 @@ func describeGaps(gaps map[string][]string) (unknown []string) {
 }
 
 // firstNames lists the first three names, and counts the others.
-func firstNames(names []string) string {
-	const limit = 3
+func firstNames(names []string) string { return firstOf(names, 3) }
+
+// firstOf lists at most limit names, and counts the others.
+func firstOf(names []string, limit int) string {
 	if len(names) > limit {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 	}
@@ -209,6 +211,16 @@ func (p *readership) passedBy(reader *readers.Reader) (found []readers.Finding) 
 		}
 	}
 	return found
+}
+
+// passedAt returns the finding of passedBy that contains an offset, if there is one.
+func (p *readership) passedAt(reader *readers.Reader, offset int64) (readers.Finding, bool) {
+	for _, f := range p.passedBy(reader) {
+		if f.First <= offset && offset < f.End {
+			return f, true
+		}
+	}
+	return readers.Finding{}, false
 }
 
 // namesakeFor returns a range with the same client id that began to fetch the skipped offsets of f since f.Before, or nil.
