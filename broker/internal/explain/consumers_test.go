@@ -126,16 +126,19 @@ func (r *consumerRun) standsAtBadRecord() bool {
 
 // wantProofsNamed requires that text names each record that the requests show to be passed or retried. It reports whether there is one.
 func (r *consumerRun) wantProofsNamed(t *testing.T, text string) (hasProof bool) {
+	names := func(forms string, at position) bool {
+		return regexp.MustCompile(fmt.Sprintf(forms, at.partition, at.offset)).MatchString(text)
+	}
 	for at, retries := range r.retried {
 		const forms = `orders-%[1]d: group g is stuck at the record at offset %[2]d\b|offset %[2]d of orders-%[1]d \d+ times`
-		if hasProof = hasProof || retries >= 2; retries >= 2 && !regexp.MustCompile(fmt.Sprintf(forms, at.partition, at.offset)).MatchString(text) {
+		if hasProof = hasProof || retries >= 2; retries >= 2 && !names(forms, at) {
 			t.Errorf("%d attempts at %v are not named:\n%s", retries+1, at, text)
 		}
 	}
 	for at := range r.passed {
 		const forms = `orders-%[1]d: the records? at offsets? %[2]d\b.* without a commit|offset %[2]d of orders-%[1]d`
 		isFirst := !r.passed[position{at.partition, at.offset - 1}]
-		if hasProof = true; isFirst && !regexp.MustCompile(fmt.Sprintf(forms, at.partition, at.offset)).MatchString(text) {
+		if hasProof = true; isFirst && !names(forms, at) {
 			t.Errorf("the group has passed %v without a commit, which is not named:\n%s", at, text)
 		}
 	}
@@ -167,7 +170,8 @@ func (r *consumerRun) wantTrueCounts(t *testing.T, text string) {
 			r.s.must(err)
 			at := position{int32(m[2][0] - '0'), offset}
 			committed, sent := r.committed[at.partition], r.timesSent(at)
-			if isCommitted := committed > offset && !r.passed[at]; m[3] != fmt.Sprint(sent) || isCommitted != strings.Contains(line, "then committed") {
+			isCommitted := committed > offset && !r.passed[at]
+			if m[3] != fmt.Sprint(sent) || isCommitted != strings.Contains(line, "then committed") {
 				t.Errorf("%v was sent %d times, and the group's offset is %d, so this is false: %s", at, sent, committed, line)
 			}
 		}

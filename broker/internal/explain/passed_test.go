@@ -122,8 +122,10 @@ func TestAConsumerThatJoinsAgainPassesRecords(t *testing.T) {
 // takePartition lets the only member of the group g begin a generation, in which it has the test topic.
 func (s *stage) takePartition(member string) (generation int32) {
 	join := kmsg.NewPtrJoinGroupRequest()
-	join.Group, join.MemberID, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = "g", member, "consumer", 10_000, 10_000
-	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: (&kmsg.ConsumerMemberMetadata{Topics: []string{topic}}).AppendTo(nil)}}
+	join.Group, join.MemberID, join.ProtocolType = "g", member, "consumer"
+	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 10_000, 10_000
+	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{topic}}
+	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}}
 	generation = ask[*kmsg.JoinGroupResponse](s, "app", 1, join).Generation
 	assigned := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: topic, Partitions: []int32{0}}}}
 	request := kmsg.NewPtrSyncGroupRequest()

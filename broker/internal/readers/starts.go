@@ -72,16 +72,16 @@ func (a *attribution) splitAtReturn(r *Range) {
 		if lookup == nil || !r.Last.After(lookup.Began) {
 			continue
 		}
-		offset, lost := lookup.First, assignment.Began
+		lost := assignment.Began
 		if next := r.owner.successor; next != nil && lost.After(next.Began) {
 			lost = next.Began
 		}
-		if offset < 0 && lookup.Began.At-assignment.Began.At < NoticeTime {
+		offset, isSplit := lookup.First, lost != assignment.Began && r.resumesAfter(lookup)
+		if foundNoOffset := offset < 0 && lookup.Began.At-assignment.Began.At < NoticeTime; foundNoOffset {
 			offset = a.endBefore(r, lookup.Began.At)
-		} else if isReturn := assignment.Began.After(lost) && r.resumesAfter(lookup); !isReturn {
-			continue
+			isSplit = offset > r.First
 		}
-		if offset > r.First || lookup.First >= 0 {
+		if isSplit {
 			rest := r.splitAt(offset, lost, lookup.Began)
 			i, _ := slices.BinarySearchFunc(a.ranges, rest, byBeginning)
 			a.ranges = slices.Insert(a.ranges, i, rest)
