@@ -3,7 +3,6 @@ package readers
 import (
 	"slices"
 
-	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/logread"
 )
@@ -72,17 +71,17 @@ func (a *attribution) splitAtReturn(r *Range) {
 		if lookup == nil || !r.Last.After(lookup.Began) {
 			continue
 		}
-		lost := assignment.Began
-		if next := r.owner.successor; next != nil && lost.After(next.Began) {
-			lost = next.Began
+		loss := &assignment
+		if next := r.owner.successor; next != nil && assignment.Began.After(next.Began) {
+			loss = &next.FetchEntry
 		}
-		offset, isSplit := lookup.First, lost != assignment.Began && r.resumesAfter(lookup)
+		offset, isSplit := lookup.First, loss != &assignment && r.resumesAfter(lookup)
 		if foundNoOffset := offset < 0 && lookup.Began.At-assignment.Began.At < NoticeTime; foundNoOffset {
 			offset = a.endBefore(r, lookup.Began.At)
 			isSplit = offset > r.First
 		}
 		if isSplit {
-			rest := r.splitAt(offset, lost, lookup.Began)
+			rest := r.splitAt(offset, loss, lookup)
 			i, _ := slices.BinarySearchFunc(a.ranges, rest, byBeginning)
 			a.ranges = slices.Insert(a.ranges, i, rest)
 			return
@@ -125,13 +124,13 @@ func (r *Range) resumesAfter(lookup *logread.FetchEntry) bool {
 	return r.Last.After(lookup.Began) && r.Contains(lookup.First) && r.SentAt(lookup.First).To >= lookup.Began.At
 }
 
-// splitAt ends r at an offset, just before the time lost. It returns the rest, which begins just after the time resumed.
-func (r *Range) splitAt(offset int64, lost, resumed fetching.Stamp) *Range {
+// splitAt ends r at an offset, just before the assignment loss. It returns the rest, which begins just after lookup.
+func (r *Range) splitAt(offset int64, loss, lookup *logread.FetchEntry) *Range {
 	rest := &Range{FetchEntry: r.FetchEntry}
 	rest.Group, rest.Member = "", ""
-	rest.First, rest.Began = offset, resumed
+	rest.First, rest.Began = offset, lookup.Began
 	rest.Began.Sequence++
-	r.End, r.Position, r.Last = offset, offset, lost
+	r.End, r.Position, r.Last = offset, offset, loss.Began
 	if r.Last.Sequence--; r.Began.After(r.Last) {
 		r.Last = r.Began
 	}
