@@ -105,10 +105,14 @@ func TestThePartitionInWhichAMemberHasStoppedIsNamed(t *testing.T) {
 	withEvents(t, "two partitions", func(s stage) {
 		s.fill("wide", 2)
 		c := s.join("classic", "worker", kgo.ConsumeTopics("wide"))
-		done := []*kgo.Record{{Topic: "wide", Offset: 8, LeaderEpoch: -1}, {Topic: "wide", Partition: 1, Offset: 2, LeaderEpoch: -1}}
-		s.must(c.CommitRecords(s.Context(), done...))
-		s.fill("wide", 2)
+		for range 18 {
+			s.process(c, 1)
+		}
+		for _, partition := range []int32{1, 0} { // the first record stays in the client, which then fetches no more
+			time.Sleep(time.Second)
+			s.must(s.tool.ProduceSync(s.Context(), &kgo.Record{Topic: "wide", Partition: partition}).FirstErr())
+		}
 		time.Sleep(10 * time.Second)
-		s.want("was sent offset 3 of wide-1", "or fetched from that partition since")
+		s.want("in wide-0 and 1 other partition", "was sent offset 9 of wide-1", "or fetched from that partition since")
 	})
 }
