@@ -54,7 +54,8 @@ const (
 		"The program may have given up on such a record, processed it in the end, or only fetched it ahead"
 )
 
-// outcome returns a clause that says what the group has done after its attempts at the record c.First, or "" if there is no group.
+// outcome returns the end of the line for offset c.First: whether the group has committed past that offset, passed it without a commit,
+// or done neither. It returns "" if the reader has no group.
 func (c *candidate) outcome() string {
 	offset := c.reader.Committed // the history of fetches lacks transactions, but outlasts the events
 	if last := history.Last(c.in.commits(c.reader.Group), (*history.Commit).TookEffect); last != nil {
