@@ -116,3 +116,16 @@ func TestThePartitionInWhichAMemberHasStoppedIsNamed(t *testing.T) {
 		s.want("in wide-0 and 1 other partition", "was sent offset 9 of wide-1", "or fetched from that partition since")
 	})
 }
+
+// A member that commits one offset too low would have committed after it got the record.
+func TestAMemberThatHasNotCommittedSinceIsNotOneShort(t *testing.T) {
+	withEvents(t, "the last record", func(s stage) {
+		c := s.join("classic", "worker")
+		s.process(c, 9)
+		time.Sleep(time.Second)
+		s.must(s.tool.ProduceSync(s.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		c.PollFetches(s.Context())
+		time.Sleep(10 * time.Second)
+		s.want("was sent offset 9", "!fetched from", "!plus 1")
+	})
+}
