@@ -26,19 +26,20 @@ var ErrNothingLasts error
 const Error Act = "error"
 
 type Event struct {
-	Key             int16
-	Version         int16
-	Conn            int64
-	Port            int32
-	Correlation     int32
-	Node            int32
-	ClientID        string
-	Groups          []string
-	TransactionalID string
-	ProducerID      int64
-	ProducerEpoch   int16
-	Parts           []Part
-	Acknowledges    bool
+	Key                   int16
+	Version               int16
+	Conn                  int64
+	Port                  int32
+	Correlation           int32
+	Node                  int32
+	ClientID              string
+	Groups                []string
+	TransactionalID       string
+	ProducerID            int64
+	ProducerEpoch         int16
+	Parts                 []Part
+	Acknowledges          bool
+	DigestsWithoutHeaders string
 	decisionHolder
 	_ struct{}
 }

@@ -8,34 +8,35 @@ func AddSequence(sequence int32, n int32) int32 { panic(0) }
 
 type Batch []byte
 
-func (Batch) BaseOffset() int64                             { panic(0) }
-func (Batch) Length() int32                                 { panic(0) }
-func (Batch) Size() int                                     { panic(0) }
-func (Batch) LeaderEpoch() int32                            { panic(0) }
-func (Batch) Magic() int8                                   { panic(0) }
-func (Batch) CRC() uint32                                   { panic(0) }
-func (Batch) Checksum() uint32                              { panic(0) }
-func (Batch) Attributes() int16                             { panic(0) }
-func (Batch) LastOffsetDelta() int32                        { panic(0) }
-func (Batch) LastOffset() int64                             { panic(0) }
-func (Batch) NextOffset() int64                             { panic(0) }
-func (Batch) BaseTimestamp() int64                          { panic(0) }
-func (Batch) MaxTimestamp() int64                           { panic(0) }
-func (Batch) ProducerID() int64                             { panic(0) }
-func (Batch) ProducerEpoch() int16                          { panic(0) }
-func (Batch) BaseSequence() int32                           { panic(0) }
-func (Batch) LastSequence() int32                           { panic(0) }
-func (Batch) Count() int32                                  { panic(0) }
-func (Batch) Codec() int8                                   { panic(0) }
-func (Batch) LogAppendTime() bool                           { panic(0) }
-func (Batch) IsTransactional() bool                         { panic(0) }
-func (Batch) IsControl() bool                               { panic(0) }
-func (Batch) HasDeleteHorizon() bool                        { panic(0) }
-func (Batch) SetBaseOffset(offset int64)                    { panic(0) }
-func (Batch) SetLeaderEpoch(epoch int32)                    { panic(0) }
-func (Batch) Control() (c Control, ok bool, err error)      { panic(0) }
-func (Batch) Digests() string                               { panic(0) }
-func (Batch) Records(buf *Buffers) iter.Seq2[Record, error] { panic(0) }
+func (Batch) BaseOffset() int64                                    { panic(0) }
+func (Batch) Length() int32                                        { panic(0) }
+func (Batch) Size() int                                            { panic(0) }
+func (Batch) LeaderEpoch() int32                                   { panic(0) }
+func (Batch) Magic() int8                                          { panic(0) }
+func (Batch) CRC() uint32                                          { panic(0) }
+func (Batch) Checksum() uint32                                     { panic(0) }
+func (Batch) Attributes() int16                                    { panic(0) }
+func (Batch) LastOffsetDelta() int32                               { panic(0) }
+func (Batch) LastOffset() int64                                    { panic(0) }
+func (Batch) NextOffset() int64                                    { panic(0) }
+func (Batch) BaseTimestamp() int64                                 { panic(0) }
+func (Batch) MaxTimestamp() int64                                  { panic(0) }
+func (Batch) ProducerID() int64                                    { panic(0) }
+func (Batch) ProducerEpoch() int16                                 { panic(0) }
+func (Batch) BaseSequence() int32                                  { panic(0) }
+func (Batch) LastSequence() int32                                  { panic(0) }
+func (Batch) Count() int32                                         { panic(0) }
+func (Batch) Codec() int8                                          { panic(0) }
+func (Batch) LogAppendTime() bool                                  { panic(0) }
+func (Batch) IsTransactional() bool                                { panic(0) }
+func (Batch) IsControl() bool                                      { panic(0) }
+func (Batch) HasDeleteHorizon() bool                               { panic(0) }
+func (Batch) SetBaseOffset(offset int64)                           { panic(0) }
+func (Batch) SetLeaderEpoch(epoch int32)                           { panic(0) }
+func (Batch) Control() (c Control, ok bool, err error)             { panic(0) }
+func (Batch) Digests() string                                      { panic(0) }
+func (Batch) BothDigests() (digests string, withoutHeaders string) { panic(0) }
+func (Batch) Records(buf *Buffers) iter.Seq2[Record, error]        { panic(0) }
 func (Batch) Select(buf *Buffers, keep func(r *Record, encoded []byte) bool) iter.Seq2[Record, error] {
 	panic(0)
 }
