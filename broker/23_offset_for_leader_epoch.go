@@ -16,6 +16,7 @@ import (
 //
 //   - The response has the largest epoch at or below the requested one, and its end offset; (-1, -1) if there is none.
 //   - The current epoch ends at the log end.
+//   - Epoch 0, which no leader has, ends with the oldest epoch that has records.
 //
 // Versions: v2 current leader epoch (KIP-320); v3 replica id; v4 flexible.
 func (b *Broker) offsetForLeaderEpoch(ctx context.Context, req *kmsg.OffsetForLeaderEpochRequest, resp *kmsg.OffsetForLeaderEpochResponse) error {

@@ -34,18 +34,34 @@ func (e epochs) latest() int32 {
 // end computes the result of OffsetForLeaderEpoch: the largest known epoch that is at most epoch, and the offset after
 // its last record. It returns -1, -1 for a negative or future epoch. Source:
 // org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache.endOffsetFor.
+//
+// No leader has epoch 0, but programs that leave an offset's epoch unset send it. They work on Kafka, where the first records
+// of a topic have that epoch, so here it stands for the oldest epoch with records. Any other epoch below the known ones ends at
+// the log start: after all replicas have lost their data, that is how a consumer learns of the loss.
 func (e epochs) end(epoch int32, logEnd int64) (int32, int64) {
 	switch {
 	case epoch < 0 || epoch > e.latest():
 		return -1, -1
 	case epoch == e.latest():
 		return epoch, logEnd
+	case epoch == 0 && e[0].Epoch > 0:
+		return 0, e.endOfFirstRecords(logEnd)
 	}
 	next, _ := slices.BinarySearchFunc(e, epoch+1, func(s EpochStart, want int32) int { return int(s.Epoch) - int(want) })
 	if next == 0 {
 		return epoch, e[0].StartOffset
 	}
 	return e[next-1].Epoch, e[next].StartOffset
+}
+
+// endOfFirstRecords returns the offset at which the oldest epoch with records ends. e must not be empty.
+func (e epochs) endOfFirstRecords(logEnd int64) int64 {
+	for _, s := range e {
+		if s.StartOffset > e[0].StartOffset {
+			return s.StartOffset
+		}
+	}
+	return logEnd
 }
 
 // at returns the leader epoch of the record at offset, or -1 if offset precedes all epochs.

@@ -95,12 +95,12 @@ func TestEpochsBeginWithTheirFirstEntry(t *testing.T) {
 			}
 		}
 	}
-	ends(EpochStart{0, 0}, EpochStart{1, 0}, EpochStart{2, 3}, EpochStart{2, 3}, EpochStart{4, 3}, EpochStart{5, 5},
+	ends(EpochStart{0, 3}, EpochStart{1, 0}, EpochStart{2, 3}, EpochStart{2, 3}, EpochStart{4, 3}, EpochStart{5, 5},
 		EpochStart{5, 5}, EpochStart{7, 5}, EpochStart{-1, -1})
 	if err := l.TruncateSuffix(l.LastIndex()); err != nil {
 		t.Fatal(err)
 	}
-	after := []EpochStart{{0, 0}, {1, 0}, {2, 3}, {2, 3}, {4, 3}, {5, 5}, {-1, -1}}
+	after := []EpochStart{{0, 3}, {1, 0}, {2, 3}, {2, 3}, {4, 3}, {5, 5}, {-1, -1}}
 	ends(after...)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)

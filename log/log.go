@@ -186,7 +186,7 @@ func (l *Log) SizeBefore(offset int64) (size int64, err error) {
 }
 
 // EpochEnd computes the result of OffsetForLeaderEpoch: the largest known epoch that is at most epoch, and the offset
-// at which it ends. It returns -1, -1 if epoch is not known yet.
+// at which it ends. It returns -1, -1 if epoch is not known yet. Epoch 0 ends with the oldest epoch that has records.
 func (l *Log) EpochEnd(epoch int32) (int32, int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -47,7 +47,7 @@ func (v *View) EndOffset() int64 { return v.v.end() }
 func (v *View) EpochFor(offset int64) int32 { return v.v.epochs.at(offset) }
 
 // EpochEnd returns the largest leader epoch of this view that is at most epoch, and the offset at which it ends. It
-// returns -1, -1 if epoch is not known yet.
+// returns -1, -1 if epoch is not known yet. Epoch 0 ends with the oldest epoch that has records.
 func (v *View) EpochEnd(epoch int32) (int32, int64) { return v.v.epochs.end(epoch, v.v.end()) }
 
 // Outdated reports whether records were deleted, compacted, truncated or replaced by a snapshot since the view was taken.
