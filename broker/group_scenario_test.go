@@ -16,9 +16,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
-// The broker's responses to the group requests in testdata/groups match those recorded from Apache Kafka 4.3.1, except
-// for the differences that the files list. The files have the same format as those about configs; see performer. A
-// command is a name, a group, and arguments, most of them key=value:
+// The broker's responses to the group requests in testdata/groups match those recorded from Apache Kafka 4.3.1 (4.4.0 for
+// assignor.txt and topics.txt), except for the differences that the files list. The files have the same format as those
+// about configs; see performer. A command is a name, a group, and arguments, most of them key=value:
 //
 //	coordinator GROUP                      FindCoordinator, until the group can be used
 //	topic, grow NAME PARTITIONS            CreateTopics, CreatePartitions; drop NAME, DeleteTopics

@@ -253,8 +253,9 @@ func (m *Member) subscriptionAfter(req *kmsg.ConsumerGroupHeartbeatRequest, clie
 // updateMember stores a member's subscription s, and bumps the group epoch if the target assignment must change. It
 // returns the updated member; changed reports whether its subscribed topics or pattern changed.
 func (c *change) updateMember(was *Member, s Subscription) (now *Member, changed bool, err error) {
+	otherAssignor := false
 	if c.members.Get(was.ID) == nil || !was.Subscription.Equal(s) {
-		c.put(KindMember, was.ID, new(s))
+		otherAssignor = c.putSubscription(was, s)
 		if size := c.metadataSize(); size > c.env.Config.MaxMetadataSize {
 			return nil, false, fmt.Errorf("the subscriptions of all members would have %d bytes: %w", size, kerr.GroupMaxSizeReached)
 		}
@@ -264,18 +265,33 @@ func (c *change) updateMember(was *Member, s Subscription) (now *Member, changed
 	if err != nil {
 		return nil, false, err
 	}
-	bump := names || pattern == patternResolved
+	subscription := names || pattern == patternResolved
+	bump := subscription || otherAssignor
 	if bump || c.env.TopicsChanged {
 		hash := c.metadataHash()
 		if c.out.TopicsCompared = !bump && hash == c.MetadataHash; !c.out.TopicsCompared {
-			c.bumpEpoch(hash, bumpReason(was, s, bump))
+			c.bumpEpoch(hash, c.bumpReason(was, s, subscription, otherAssignor))
 		}
 	}
 	return c.members.Get(was.ID), names || pattern != patternSame, nil
 }
 
-func bumpReason(was *Member, s Subscription, subscription bool) string {
+// putSubscription stores a member's subscription s, and reports whether that gives the group another assignor. Source:
+// GroupMetadataManager.hasPreferredServerAssignorChanged (KAFKA-20434).
+func (c *change) putSubscription(was *Member, s Subscription) (otherAssignor bool) {
+	if equalPointers(was.Assignor, s.Assignor) {
+		c.put(KindMember, was.ID, new(s))
+		return false
+	}
+	before := c.assignor()
+	c.put(KindMember, was.ID, new(s))
+	return c.assignor() != before
+}
+
+func (c *change) bumpReason(was *Member, s Subscription, subscription, otherAssignor bool) string {
 	switch {
+	case !subscription && otherAssignor:
+		return "most members now prefer the assignor " + c.assignor()
 	case !subscription:
 		return "the subscribed topics have changed"
 	case was.Epoch == joinEpoch && s.InstanceID != nil:

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"bytes"
+	"cmp"
 	"hash/fnv"
 	"slices"
 )
@@ -35,13 +36,19 @@ func (c *change) assign(members []assignee) [][]Partition {
 	if c.Share {
 		return assignShared(members, c.states.Initialized)
 	}
-	if name := c.preferredAssignor(); name == RangeAssignor || name == "" && c.env.Config.Assignors[0] == RangeAssignor {
+	if c.assignor() == RangeAssignor {
 		return assignRanges(members)
 	}
 	return assignUniformly(members)
 }
 
-// preferredAssignor returns the assignor that most members prefer, or "" if no member has a preference.
+// assignor returns the name of the assignor of a consumer group.
+func (c *change) assignor() string {
+	return cmp.Or(c.preferredAssignor(), c.env.Config.Assignors[0])
+}
+
+// preferredAssignor returns the assignor that most members prefer, or "" if no member has a preference. In a tie, the
+// first name in alphabetical order wins.
 func (g *Group) preferredAssignor() string {
 	var votes Table[int]
 	for _, e := range g.members {
