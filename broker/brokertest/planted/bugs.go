@@ -38,6 +38,20 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
+		Name: "failed-batch-overtaken", Does: "a new producer's batch is stored although the one before it has failed", Simulated: true,
+		Edits: []Edit{
+			{File: "broker/produce_order.go", Is: `	if !knowsProducer(p.partition, p.batch.ProducerID()) {`,
+				Becomes: `	if !BUG && !knowsProducer(p.partition, p.batch.ProducerID()) {`},
+		},
+	},
+	{
+		Name: "outage-out-of-order", Does: "a batch behind one that an outage has failed is out of order", Simulated: true,
+		Edits: []Edit{
+			{File: "broker/produce_order.go", Is: `	return p.behind.IsOutage() &&`,
+				Becomes: `	return !BUG && p.behind.IsOutage() &&`},
+		},
+	},
+	{
 		Name: "zombie-accepted", Does: "neither partitions nor coordinators look at a producer's epoch", Simulated: true,
 		Edits: []Edit{
 			{File: "log/producers.go", Is: `	first, epoch := b.BaseSequence(), b.ProducerEpoch()`,

@@ -31,6 +31,9 @@ const (
 	restartedMembers   = "static members restarted"
 	servedSlowly       = "partitions served beside a very slow disk"
 	slowStarts         = "starts with a very slow disk"
+	pipelinedBatches   = "batches of producers with five in flight"
+	behindFailedFirst  = "batches that were in flight behind a failed first one"
+	overtakenElsewhere = "first batches that were overtaken on another connection"
 	longAbsences       = "returns after more than 80 s"
 )
 
@@ -119,6 +122,7 @@ func everything() counts {
 		[]string{lostEntries, movedPartitions, canceledPartitions, followerBytes, "worlds that grew from one broker"})
 	names = append(names, addedPartitions, servedAfterReturn, longAbsences, recreations, lostAllCopies(wiped), lostAllCopies(removed))
 	names = append(names, timedResponses, changedSettings, deletedGroups, restartedMembers, servedSlowly, slowStarts)
+	names = append(names, pipelinedBatches, behindFailedFirst)
 	names = append(names, servedBeside(""), servedBeside(slowDisk), servedBeside(slowSyncs), servedBeside(slow))
 	for _, k := range kinds {
 		names = append(names, string(k.kind))

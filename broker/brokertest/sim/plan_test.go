@@ -41,6 +41,7 @@ type workload struct {
 	upgrades    bool     // there is a group that changes to the protocol of KIP-848 and back
 	recreates   bool     // there is a recreator
 	administers bool     // there is an administrator
+	pipelines   bool     // there are producers with five batches in flight from the first one on
 	mishaps     verify.Mishaps
 }
 
@@ -131,7 +132,7 @@ func planOf(seed uint64) plan {
 	p := planIn(worldOf(seed), seed)
 	p.epilogue, p.lingering = epilogueOf(seed), lingeringOf(seed)
 	p.slowDownDisk()
-	p.administers = seed%3 == 0
+	p.administers, p.pipelines = seed%3 == 0, seed%2 == 1
 	p.recreates = !slices.ContainsFunc(p.faults, p.losesEntries) // the ledger does not protect the recreator's topics
 	return p
 }

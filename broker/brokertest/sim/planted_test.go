@@ -96,6 +96,9 @@ func planFor(name string, seed uint64) plan {
 		if seed == 5 {
 			p.deposeEach()
 		}
+		if p.pipelines = seed == 1; p.pipelines {
+			p.stallFollowers()
+		}
 	case "aborted-list-stale", "election-timed":
 		return planOf(seed)
 	case "lock-unending", "expired-record-lost":
@@ -116,6 +119,9 @@ func planFor(name string, seed uint64) plan {
 	case "pending-offset-removed":
 		p.recreates, p.maxDelay = true, 10
 		p.faults, p.end = nil, 15*time.Second
+	case "failed-batch-overtaken", "outage-out-of-order":
+		p.pipelines = true
+		p.stallFollowers()
 	case "log-start-forgotten":
 		p.tidies = true
 	case "duplicate-accepted", "zombie-accepted", "marker-twice":
@@ -155,6 +161,16 @@ func (p *plan) deposeEach() {
 	for _, node := range p.nodes() {
 		p.faults = append(p.faults, fault{at: p.end + 2*time.Second, kind: cutOff, node: node, length: 7 * time.Second, asked: true})
 		p.end += 9 * time.Second
+	}
+}
+
+// stallFollowers replaces p's faults with a schedule that leaves each node without a majority in turn.
+func (p *plan) stallFollowers() {
+	p.faults, p.end = nil, 0
+	for _, node := range p.nodes() {
+		p.faults = append(p.faults, fault{at: p.end + time.Second, kind: stalled, node: node, length: 2500 * time.Millisecond})
+		p.faults = append(p.faults, fault{at: p.end + time.Second, kind: killed, node: node%3 + 1, length: 3 * time.Second})
+		p.end += 5 * time.Second
 	}
 }
 

@@ -238,6 +238,13 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 		}
 		c.sides = append(c.sides, a)
 	}
+	if n.pipelines {
+		p, err := newPipeliners(ctx, n.seed, c.options, n.dialOutside, n.counts)
+		if err != nil {
+			return nil, err
+		}
+		c.sides = append(c.sides, p)
+	}
 	var sides errgroup.Group
 	running, cancel := context.WithCancel(ctx)
 	for _, s := range c.sides {
