@@ -33,6 +33,7 @@ type producePartition struct {
 	number    int32
 	batch     record.Batch
 	verified  verification
+	behind    server.Failure // the failed batch that this one follows on its connection, if any
 	err       error
 	fromLog   bool // in Kafka, the partition's log would return err
 	done      replication.Appended
@@ -96,6 +97,7 @@ func resetProduceRequest(r *kmsg.ProduceRequest) {
 //   - Each partition takes one batch of magic 2, which is stored as sent unless the topic's settings require a rewrite.
 //   - With acks=1 the broker responds once the leader has stored the batch, with acks=all once the batch is committed.
 //   - If a partition is named twice, only its last batch counts, as in Kafka.
+//   - A batch that is in flight behind one with a retriable error can get the same error; see produce_order.go.
 //   - With acks=0 there is no response; an error closes the connection.
 //
 // Versions: v3 transactional id; v7 zstd; v8 record errors (KIP-467); v9 flexible; v10 current leader (KIP-951); v11 TRANSACTION_ABORTABLE, v12 implicit adds (KIP-890); v13 topic ids (KIP-516).
@@ -118,7 +120,10 @@ func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protoco
 	}
 	b.verifyProduce(ctx, req, r.all)
 	r.prepareEvents(ctx)
+	failures := server.FailedBatchesOf(ctx)
+	markBehindFailures(failures, r.all)
 	b.append(ctx, req, r.all)
+	recordFailures(failures, r.all)
 	r.emitRefused(ctx)
 	request := protocol.RequestFrom(ctx)
 	if request.Conn != nil && request.Conn.Throttle != nil {
@@ -202,8 +207,11 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 	}
 	target := p.topic.settings.RecordTarget(now + set.image.Ahead().Milliseconds())
 	target.Budget = b.decompressing.memory
-	p.batch, p.err = record.Rewrite(batch, info, target)
-	p.fromLog = p.err != nil
+	if batch, p.err = record.Rewrite(batch, info, target); p.err != nil {
+		p.fromLog = true
+		return
+	}
+	p.batch = batch
 }
 
 var errNoTransactionalID = fmt.Errorf("the request has transactional records, but no transactional id: %w", kerr.TransactionalIDAuthorizationFailed)
@@ -287,15 +295,16 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	isTV2 := p.batch.IsTransactional() && req.Version >= 12
 	for attempt := 1; ; attempt++ {
 		awaitLeader(ctx, p.partition, time.Duration(req.TimeoutMillis)*time.Millisecond)
+		var leaderEpoch int32
+		if leaderEpoch, p.err = p.checkOrder(); p.err != nil {
+			return
+		}
 		p.done, p.err = p.partition.Append(ctx, replication.Append{
 			Batch: p.batch, Acks: req.Acks, Guard: p.verified.guard, TV2: isTV2, MinInSync: p.topic.minInSync(p.number),
-			Deadline: deadline, Event: p.event, Lease: protocol.LeaseFrom(ctx),
+			Epoch: leaderEpoch, Deadline: deadline, Event: p.event, Lease: protocol.LeaseFrom(ctx),
 		})
 		if p.err == nil || attempt == maxVerifyAttempts {
 			break
-		}
-		if p.isBetweenOwnTerms(b.nodeID()) {
-			continue
 		}
 		if mayVerify := isTV2 || p.verified.wasSkipped(); !mayVerify || !errors.Is(p.err, replication.ErrGuardGone) {
 			break
@@ -308,6 +317,8 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	switch {
 	case p.err == nil:
 		p.topic.counters.produced(p.batch)
+	case p.isOutOfOrderByOutage():
+		p.err = errBehind(p.behind)
 	case errors.Is(p.err, replication.ErrGuardGone) && p.partition.Leadership() != p.verified.leadership:
 		p.err = fmt.Errorf("the leader changed while the transaction was verified: %w", kerr.NotLeaderForPartition)
 	case errors.Is(p.err, replication.ErrGuardGone) && req.Version == 11:
@@ -315,14 +326,6 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	case errors.Is(p.err, context.Canceled) && errors.Is(p.err, kerr.RequestTimedOut) && b.isClosing():
 		p.err = fmt.Errorf("the broker was stopping: %w", kerr.RequestTimedOut)
 	}
-}
-
-// isBetweenOwnTerms reports whether the append was refused only because the partition's only voter is electing itself again, as
-// it does when it gets its first follower or loses its last one. The batch must then wait. After an error, the client's next
-// batch could be stored first, because a partition accepts any sequence from a producer that it does not know.
-func (p *producePartition) isBetweenOwnTerms(self int32) bool {
-	isRefused := errors.Is(p.err, replication.ErrRefused) && errors.Is(p.err, kerr.NotLeaderForPartition)
-	return isRefused && slices.Equal(p.partition.Voters(), []int32{self})
 }
 
 // verifyAgain repeats the transaction verification for a batch whose append lacked a valid guard, and stores

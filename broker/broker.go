@@ -74,6 +74,7 @@ type Broker struct {
 	// Coordinators.
 	txns           *txn.Coordinator
 	markerSessions *txn.Sessions
+	unverified     unverifiedBatches
 	groups         *group.Coordinator
 	shares         *share.Leader
 	retries        awaitedRetries

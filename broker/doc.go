@@ -15,6 +15,7 @@ package broker
 //	apis.go                 lists all supported API keys
 //	NN_name.go              handles the requests of API key NN
 //	produce_decompress.go   bounds the compressed batches that are checked concurrently
+//	produce_order.go        keeps a producer's batches in order after one of them has failed
 //	encoder.go              encodes protocol types; produce_encode.go encodes Produce responses
 //
 // Helpers for handlers:
@@ -58,6 +59,7 @@ package broker
 //	internal.go             creates __consumer_offsets, __transaction_state, __share_group_state and _schemas
 //	group_adapter.go        connects package group to this broker
 //	txn_adapter.go          connects package txn; txn_verify.go verifies transactions before an append
+//	txn_unverified.go       keeps the first batch of a new producer first, if its verification could not be completed
 //	share_adapter.go        connects package share; share_store.go calls the share coordinators
 //	share_fetch_acquire.go  acquires the records of a ShareFetch; share_fetch_encode.go encodes the response
 //	share_deadletters.go    writes to dead-letter topics

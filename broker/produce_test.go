@@ -47,7 +47,7 @@ func TestGuardGoneBeforeTheAppend(t *testing.T) {
 			batch := batchOf(record.BuilderOptions{ProducerID: got.ProducerID, ProducerEpoch: got.ProducerEpoch, Transactional: true}, "a")
 			p := producePartition{topic: topic, partition: topic.partitions[0], batch: batch}
 			// Another producer's guard acts like one that was invalidated.
-			p.verified = verification{p.partition.Guard(got.ProducerID + 1), p.partition.Leadership()}
+			p.verified = verification{guard: p.partition.Guard(got.ProducerID + 1), leadership: p.partition.Leadership()}
 			c.then(&p.verified.leadership)
 			b.appendOne(t.Context(), req, time.Time{}, &p)
 			if code := protocol.Code(p.err); code != c.want {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/shard"
 	"github.com/oncelog/oncelog/txn"
@@ -31,6 +32,7 @@ type txnBatch struct {
 type verification struct {
 	guard      *replication.Guard     // nil if none is needed
 	leadership replication.Leadership // of the partition, when the verification began
+	behind     server.Failure         // an earlier batch of the transaction whose verification could not be completed, if any
 }
 
 // wasSkipped reports whether nothing was verified, because this broker did not lead the partition.
@@ -82,8 +84,9 @@ func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 		return errs
 	}
 	for i, err := range b.addOrVerify(ctx, request) {
-		errs[ask[i]] = err
-		if one := &batches[ask[i]]; err != nil {
+		one := &batches[ask[i]]
+		errs[ask[i]], one.behind = err, b.unverified.record(one, err, b.settings().TxnMaxTimeout)
+		if err != nil {
 			one.log().Withdraw(one.producerID, one.guard, one.producerEpoch, one.firstSequence)
 		}
 	}

@@ -16,8 +16,7 @@ import (
 
 // A Guard records that a producer's transaction is being verified with its coordinator. It is created before the
 // request to the coordinator, and any marker or change of leadership removes it. So a batch whose transaction ended
-// during the verification does not open another one (KAFKA-14884). It outlasts the new term with which an only member
-// starts or stops Raft.
+// during the verification does not open another one (KAFKA-14884).
 type Guard struct {
 	verifying []verifyingBatch
 	created   time.Time
@@ -44,7 +43,7 @@ func (p *Partition) GuardFrom(producerID int64, epoch int16, firstSequence int32
 	o := &p.proposer
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.lead == nil && o.guardsHeir == 0 {
+	if o.lead == nil {
 		return nil
 	}
 	g := o.guards[producerID]
@@ -94,14 +93,6 @@ func (o *proposer) guardOf(producerID int64, epoch int16) (g *Guard, lowest int3
 		}
 	}
 	return g, lowest
-}
-
-// keepGuards lets the guards outlast this leadership, if this replica's next one is in nextTerm. That must be the term after the
-// current one, so that no other leader can have written a marker in between.
-func (o *proposer) keepGuards(nextTerm uint64) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.guardsHeir = nextTerm
 }
 
 func (o *proposer) dropGuard(producerID int64) {

@@ -20,7 +20,7 @@ type fuzzProducer struct {
 	id      int64
 	next    int32     // first sequence of the next new batch
 	pending []*flight // starts at the oldest unacknowledged batch
-	window  int       // 1 until the first ack, because a partition accepts any first sequence from an unknown producer (KIP-360)
+	window  int       // 1 until the first ack: the broker keeps the first batches in order, by their connection, and not this package
 	late    sync.WaitGroup
 	refusal error // the latest error
 }

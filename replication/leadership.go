@@ -27,10 +27,7 @@ func (o *proposer) becomeLeader(lead *leaderTerm) {
 	if o.group != lead.group {
 		return
 	}
-	if lead.term != o.guardsHeir {
-		o.guards = nil
-	}
-	o.lead, o.refusal, o.guardsHeir = lead, nil, 0
+	o.lead, o.refusal = lead, nil
 }
 
 // stepDown ends this replica's leadership of g, if any, and fails the pending proposals with err. The leader is then
@@ -325,9 +322,7 @@ func (o *proposer) nextMove() <-chan struct{} {
 func (o *proposer) endLeadershipLocked(err error) {
 	o.lead = nil
 	o.refusal = err
-	if o.guardsHeir == 0 {
-		o.guards = nil
-	}
+	o.guards = nil
 	o.progress.signal()
 	for _, q := range o.queue {
 		o.completeLocked(q, err)

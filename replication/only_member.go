@@ -127,11 +127,9 @@ func (p *Partition) keepRaft(ctx context.Context, keep bool) error {
 	if needed := keep || !g.store.isOnlyMember.Load(); needed == (g.raft != nil) {
 		return nil
 	}
-	lead, err := p.proposer.acquireToken(ctx) // a round that is aborted would have used up the guards of its batches
-	if err != nil {
+	if _, err := p.proposer.acquireToken(ctx); err != nil { // so that the current round is not aborted
 		return err
 	}
-	p.proposer.keepGuards(lead.term + 1)
 	p.restartGroup(g, errNotLeader)
 	p.proposer.runRounds()
 	return p.WaitReady(ctx)

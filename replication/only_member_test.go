@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -264,46 +263,5 @@ func TestAnOfflineOnlyMemberRefusesAChange(t *testing.T) {
 			t.Error(err)
 		}
 		c.disk[1].SetRules()
-	})
-}
-
-// A transaction that is being verified outlasts the start and the end of Raft, unless a marker ends it. Its first batch must
-// still come first.
-func TestGuardsOutlastTheStartAndTheEndOfRaft(t *testing.T) {
-	onOne(t, func(t *testing.T, p *Partition) {
-		for i, keep := range []bool{true, false} {
-			open, ended := int64(2*i), int64(2*i+1)
-			guards := map[int64]*Guard{open: p.GuardFrom(open, 0, 0), ended: p.GuardFrom(ended, 0, 0)}
-			write := func(producer int64, sequence int32) error {
-				_, err := p.Append(t.Context(), Append{Batch: txnBatch(producer, 0, sequence), Acks: -1, Guard: guards[producer]})
-				return err
-			}
-			if err := p.keepRaft(t.Context(), keep); err != nil {
-				t.Fatal(err)
-			}
-			mark(t, p, log.Marker{ProducerID: ended})
-			if err := write(ended, 0); !errors.Is(err, ErrGuardGone) {
-				t.Errorf("with Raft %v, a batch after its marker: %v", keep, err)
-			}
-			if err := write(open, 1); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
-				t.Errorf("with Raft %v, the second batch first: %v", keep, err)
-			}
-			if err := write(open, 0); err != nil {
-				t.Errorf("with Raft %v, the first batch: %v", keep, err)
-			}
-		}
-	})
-}
-
-// Another leader may have written a marker if a term lies between the two leaderships.
-func TestGuardsEndIfATermIsSkipped(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
-		guard := lead.Guard(1)
-		lead.proposer.keepGuards(lead.electedTerm() + 1)
-		c.elect(2)
-		c.elect(1)
-		if _, err := lead.Append(t.Context(), Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: guard}); !errors.Is(err, ErrGuardGone) {
-			t.Errorf("a batch with the old guard: %v, want ErrGuardGone", err)
-		}
 	})
 }

@@ -57,7 +57,6 @@ type proposer struct {
 	applied      uint64 // last index that the state machine has seen
 	newestTerm   uint64 // newest term of another replica
 	guards       map[int64]*Guard
-	guardsHeir   uint64 // the term that inherits the guards, or 0; see keepGuards
 
 	idle      wakeup // no proposal is pending
 	tokenFree wakeup // the append token was released

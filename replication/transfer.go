@@ -29,7 +29,7 @@ const (
 //
 // Transfer holds the append token, so that nothing is proposed while it runs. It waits until the target has the whole
 // log, and sends it TimeoutNow. Raft's own transfer is not used, because it rejects some proposals and accepts later
-// ones of the same term, which would leave a gap in a producer's sequence.
+// ones of the same term, although those were checked against the rejected ones.
 func (p *Partition) Transfer(ctx context.Context, to int32) error {
 	lead, err := p.proposer.acquireToken(ctx)
 	if err != nil {

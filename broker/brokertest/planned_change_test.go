@@ -22,9 +22,8 @@ var changedTopics = []string{"t", "__consumer_offsets", "__transaction_state"}
 
 // A plannedChange is what an operator does to a healthy cluster of three brokers.
 type plannedChange struct {
-	from        []int32 // the replicas of the topic before the change
-	movesLeader bool
-	do          func(s *scene, topic string)
+	from []int32 // the replicas of the topic before the change
+	do   func(s *scene, topic string)
 }
 
 func moveTo(replicas ...int32) func(*scene, string) {
@@ -32,16 +31,16 @@ func moveTo(replicas ...int32) func(*scene, string) {
 }
 
 var plannedChanges = map[string]plannedChange{
-	"add replicas":       {[]int32{1}, false, moveTo(1, 2, 3)},
-	"remove replicas":    {[]int32{1, 2, 3}, false, moveTo(1)},
-	"remove the leader":  {[]int32{1, 2, 3}, true, moveTo(2, 3)},
-	"move the only one":  {[]int32{1}, true, moveTo(2)},
-	"replace a follower": {[]int32{1, 2}, false, moveTo(1, 3)},
-	"elect the preferred leader": {[]int32{1, 2, 3}, true, func(s *scene, topic string) {
+	"add replicas":       {[]int32{1}, moveTo(1, 2, 3)},
+	"remove replicas":    {[]int32{1, 2, 3}, moveTo(1)},
+	"remove the leader":  {[]int32{1, 2, 3}, moveTo(2, 3)},
+	"move the only one":  {[]int32{1}, moveTo(2)},
+	"replace a follower": {[]int32{1, 2}, moveTo(1, 3)},
+	"elect the preferred leader": {[]int32{1, 2, 3}, func(s *scene, topic string) {
 		s.moveTopic(topic, []int32{2, 1, 3})
 		s.elect(topic)
 	}},
-	"drain and remove a broker": {[]int32{1, 2, 3}, true, func(s *scene, topic string) {
+	"drain and remove a broker": {[]int32{1, 2, 3}, func(s *scene, topic string) {
 		drain(s.T, kadm.NewClient(clusterClient(s.T, s.Cluster)), 1, s.Add(s.T))
 		s.must(s.Remove(s.Context(), 1))
 	}},
@@ -54,7 +53,7 @@ func TestAPlannedChangeIsInvisibleToClients(t *testing.T) {
 		for _, topic := range changedTopics {
 			t.Run(name+"/"+topic, func(t *testing.T) {
 				inPlannedScene(t, topic, change.from, func(s *scene) {
-					stop := s.startWorkers(change.movesLeader && topic == "t")
+					stop := s.startWorkers()
 					<-time.After(100 * time.Millisecond)
 					change.do(s, topic)
 					<-time.After(100 * time.Millisecond)
@@ -114,14 +113,13 @@ func (s *scene) elect(topic string) {
 }
 
 // startWorkers starts workers of every kind. stop ends them, and fails the test unless each has read all of its records once.
-func (s *scene) startWorkers(waitsForFirst bool) (stop func()) {
+func (s *scene) startWorkers() (stop func()) {
 	running, cancel := context.WithCancel(s.Context())
 	var all []*worker
 	var done sync.WaitGroup
 	for _, txn := range []*txnVersions{nil, &tv1, &tv1Abortable, &tv2} {
 		for i := range 4 {
 			w := &worker{bareClient: s.newBareClient(), name: fmt.Sprint("worker ", len(all)), txn: txn, newProtocol: i%2 == 1}
-			w.waitsForFirst = waitsForFirst
 			s.Cleanup(w.close)
 			s.must(w.join())
 			all = append(all, w)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/proxy"
@@ -78,8 +77,7 @@ func (c *bareClient) call(to destination, requests ...kmsg.Request) (last kmsg.R
 				continue
 			}
 			err = fmt.Errorf("%s v%d gets %s", kmsg.NameForKey(response.Key()), response.GetVersion(), code)
-			followsAGap := len(failed) > 0 && code == kerr.OutOfOrderSequenceNumber.Message
-			if !followsAGap && !slices.Contains(retried, code) {
+			if !slices.Contains(retried, code) {
 				return response, err
 			}
 			failed = append(failed, requests[i])

@@ -26,9 +26,6 @@ type worker struct {
 	name        string       // of its group, and the key of its records
 	txn         *txnVersions // nil if it is only idempotent
 	newProtocol bool         // its group has the protocol of KIP-848
-	// waitsForFirst makes a new producer wait for the response to its first batch. As in Kafka, a broker that becomes the leader
-	// between two requests can otherwise reject the first batch, and store the second.
-	waitsForFirst bool
 
 	member     string
 	generation int32
@@ -122,19 +119,20 @@ func (w *worker) initProducer() error {
 // addsExplicitly reports whether the worker must add partitions and offsets to its transaction, as with TV1.
 func (w *worker) addsExplicitly() bool { return w.txn != nil && *w.txn != tv2 }
 
-func (w *worker) write() error {
-	if w.addsExplicitly() {
-		if _, err := w.call(coordinatorOfTxn(*w.txnID), &kmsg.AddPartitionsToTxnRequest{
-			Version: 3, TransactionalID: *w.txnID, ProducerID: w.producer.ProducerID, ProducerEpoch: w.producer.ProducerEpoch,
-			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}},
-		}); err != nil {
-			return err
-		}
+func (w *worker) addPartition() error {
+	if !w.addsExplicitly() {
+		return nil
 	}
-	if w.waitsForFirst && w.producer.BaseSequence == 0 {
-		if _, err := w.call(leaderOfTopic("t"), w.nextBatch()); err != nil {
-			return err
-		}
+	_, err := w.call(coordinatorOfTxn(*w.txnID), &kmsg.AddPartitionsToTxnRequest{
+		Version: 3, TransactionalID: *w.txnID, ProducerID: w.producer.ProducerID, ProducerEpoch: w.producer.ProducerEpoch,
+		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}},
+	})
+	return err
+}
+
+func (w *worker) write() error {
+	if err := w.addPartition(); err != nil {
+		return err
 	}
 	_, err := w.call(leaderOfTopic("t"), w.nextBatch(), w.nextBatch())
 	return err

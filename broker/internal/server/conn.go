@@ -56,6 +56,7 @@ type conn struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	backlog backlog
+	failed  FailedBatches
 	account *budget.Account // accounts for the response's memory
 
 	sawEnd    atomic.Bool   // the watcher has found that the client sends no more
@@ -85,6 +86,8 @@ func newConn(s *Server, socket net.Conn, info *protocol.Conn, e *Endpoint) *conn
 	k.cancel = cancel
 	ctx, k.account = s.responses.Open(ctx, k.dropUnread)
 	k.ctx = context.WithValue(protocol.WithConn(ctx, info), backlogKey{}, &k.backlog)
+	k.failed.total = &s.failedBatches
+	k.ctx = context.WithValue(k.ctx, failedBatchesKey{}, &k.failed)
 	if settings.UsesSASL(e.Protocol) {
 		k.login = &login{endpoint: e, conn: info}
 		k.ctx = context.WithValue(k.ctx, loginKey{}, k.login)
@@ -125,6 +128,7 @@ func (c *conn) run() (err error) {
 	defer close(c.done)
 	defer c.cancel(errPeerGone)
 	defer c.releaseReader()
+	defer c.failed.release()
 	defer func() {
 		if c.ended != nil {
 			c.ended.Stop()
@@ -148,7 +152,9 @@ func (c *conn) run() (err error) {
 		if err != nil {
 			return ignoreDisconnect(err)
 		}
-		err = c.handleRequest(frame)
+		if err = c.handleRequest(frame); err == nil {
+			err = c.failed.checkLimits()
+		}
 		c.release()
 		c.releaseResponse()
 		if c.isDropped.Load() {

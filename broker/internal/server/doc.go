@@ -12,6 +12,7 @@
 //	gate.go            holds other clients while one has exclusive access
 //	tasks.go           runs the parts of a request concurrently, and passes their panics to the connection
 //	backlog.go         marks the requests that wait behind a commit that timed out
+//	failed_batches.go  recognizes the batches that are in flight behind one that has failed
 //	quotas.go          throttles clients
 //	reset.go           discards the requests that a closed client has left, before a reset
 //	api_keys.go        lists the requests that change state

@@ -54,6 +54,8 @@ type Server struct {
 	held      requestMemory
 	responses *budget.Pool
 
+	failedBatches atomic.Int64 // FailedBatches.total
+
 	mu        sync.Mutex // guards the fields below
 	conns     map[*conn]struct{}
 	perIP     map[string]int

@@ -1,0 +1,155 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"math"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// maxBehind is how many batches can be in flight behind one of the same producer and partition. Source: KIP-98.
+const maxBehind = 4
+
+// The limits of FailedBatches, in entries of about 100 bytes. No entry is ever dropped to stay within them. The connection is closed
+// after the current response instead, so the batches behind it are never handled, and the client sends all of them again in order.
+const (
+	maxFailedPerConn   = 1 << 14
+	maxFailedPerServer = 1 << 18 // above this, a connection may have only minFailedPerConn
+	minFailedPerConn   = 32
+)
+
+var errTooManyFailedBatches = errors.New("batches have failed in too many partitions to keep them in order; the client must send them again")
+
+// A Batch identifies a batch of an idempotent producer.
+type Batch struct {
+	stream   stream
+	Epoch    int16
+	Sequence int32 // of its first record
+}
+
+// A stream is the batches of one producer for one partition.
+type stream struct {
+	topic      uint64 // a hash, because a name can have any length; a collision costs only a retry
+	producerID int64
+	partition  int32
+}
+
+var topicSeed = maphash.MakeSeed()
+
+// NewBatch returns the identity of a batch. The topic has its name or its id, as in the request, and need not exist.
+func NewBatch(topic string, topicID [16]byte, partition int32, producerID int64, epoch int16, sequence int32) Batch {
+	hash := maphash.String(topicSeed, topic) ^ maphash.Comparable(topicSeed, topicID)
+	return Batch{stream: stream{topic: hash, producerID: producerID, partition: partition}, Epoch: epoch, Sequence: sequence}
+}
+
+// A Failure is a batch that got a retriable error.
+type Failure struct {
+	Sequence int32 // of its first record
+	Code     int16 // 0 if there is no failure
+}
+
+// IsOutage reports whether the cause was the state of the cluster, and not the batch itself.
+func (f Failure) IsOutage() bool { return f.Code != 0 && f.Code != kerr.CorruptMessage.Code }
+
+// IsRetriable reports whether clients send a batch again after this error code.
+func IsRetriable(code int16) bool {
+	return code == kerr.ConcurrentTransactions.Code || kerr.IsRetriable(kerr.ErrorForCode(code))
+}
+
+// IsAfter reports whether the sequence number a comes after b. Sequence numbers wrap to 0 after the largest int32.
+func IsAfter(a, b int32) bool {
+	distance := (a - b) & math.MaxInt32
+	return distance > 0 && distance < 1<<30
+}
+
+// A failedStream is the state of a stream after a failure.
+type failedStream struct {
+	Failure
+	newest int32 // the first sequence number of the newest batch: the failed one, or one behind it
+	epoch  int16
+	left   int8 // how many more batches can be in flight behind the failed one
+}
+
+// FailedBatches tracks the batches of one connection that got a retriable error, to recognize those that the client had sent
+// before it saw that error. These are the next four of the same producer, partition and epoch, for as long as their sequence
+// numbers rise. A number that does not rise is a retry, so the client has seen the error, and has chosen its order.
+//
+// Only the connection's goroutine may use it. A nil value tracks nothing.
+type FailedBatches struct {
+	streams  map[stream]failedStream
+	capacity int           // the largest size of streams, whose memory is only freed as a whole
+	total    *atomic.Int64 // the sum of the capacities of all connections
+}
+
+type failedBatchesKey struct{}
+
+// FailedBatchesOf returns the failed batches of the connection that has sent the request of ctx, or nil if it has no connection.
+func FailedBatchesOf(ctx context.Context) *FailedBatches {
+	f, _ := ctx.Value(failedBatchesKey{}).(*FailedBatches)
+	return f
+}
+
+// IsEmpty reports whether no batch can be in flight behind a failed one.
+func (f *FailedBatches) IsEmpty() bool { return f == nil || len(f.streams) == 0 }
+
+// Before returns the failure that b may be in flight behind, or the zero value.
+func (f *FailedBatches) Before(b Batch) Failure {
+	if f == nil {
+		return Failure{}
+	}
+	if s, ok := f.streams[b.stream]; ok && s.epoch == b.Epoch && IsAfter(b.Sequence, s.newest) {
+		return s.Failure
+	}
+	return Failure{}
+}
+
+// Record notes the error code of the response to b, which is 0 if b was stored. isOwn is false if b got that error only
+// because of an earlier failure.
+func (f *FailedBatches) Record(b Batch, code int16, isOwn bool) {
+	if f == nil {
+		return
+	}
+	before, s := f.Before(b), f.streams[b.stream]
+	switch {
+	case isOwn && IsRetriable(code):
+		failure := Failure{Sequence: b.Sequence, Code: code}
+		if before.IsOutage() && !failure.IsOutage() {
+			failure = before
+		}
+		f.put(b.stream, failedStream{Failure: failure, newest: b.Sequence, epoch: b.Epoch, left: maxBehind})
+	case code != 0 && before.Code != 0 && s.left > 1:
+		s.newest, s.left = b.Sequence, s.left-1
+		f.put(b.stream, s)
+	default:
+		if delete(f.streams, b.stream); len(f.streams) == 0 {
+			f.release()
+		}
+	}
+}
+
+func (f *FailedBatches) put(key stream, s failedStream) {
+	if f.streams == nil {
+		f.streams = map[stream]failedStream{}
+	}
+	if f.streams[key] = s; len(f.streams) > f.capacity {
+		f.capacity++
+		f.total.Add(1)
+	}
+}
+
+// release forgets all failures.
+func (f *FailedBatches) release() {
+	f.total.Add(-int64(f.capacity))
+	f.streams, f.capacity = nil, 0
+}
+
+// checkLimits returns an error if the connection must be closed before its next request, to free the memory of f.
+func (f *FailedBatches) checkLimits() error {
+	if f.capacity > maxFailedPerConn || f.capacity > minFailedPerConn && f.total.Load() > maxFailedPerServer {
+		return errTooManyFailedBatches
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+func batchAt(partition int, sequence int32) Batch {
+	return NewBatch("orders", [16]byte{}, int32(partition), 7, 0, sequence)
+}
+
+// Each case records the responses to the batches 0, 1 and so on, and then asks which failure the next one follows.
+func TestFailedBatchesFindTheFailureBeforeABatch(t *testing.T) {
+	outage, corrupt, tooLarge := kerr.NotEnoughReplicas.Code, kerr.CorruptMessage.Code, kerr.MessageTooLarge.Code
+	const inherited = -2 // the batch got the error of an earlier one
+	for name, c := range map[string]struct {
+		codes []int16
+		want  Failure
+	}{
+		"no failure":                   {[]int16{0, 0}, Failure{}},
+		"an error that is final":       {[]int16{tooLarge}, Failure{}},
+		"a busy coordinator":           {[]int16{kerr.ConcurrentTransactions.Code}, Failure{0, kerr.ConcurrentTransactions.Code}},
+		"the fourth behind":            {[]int16{outage, inherited, inherited, inherited}, Failure{0, outage}},
+		"the fifth behind":             {[]int16{outage, inherited, inherited, inherited, inherited}, Failure{}},
+		"the fourth behind another":    {[]int16{outage, outage, inherited, inherited, inherited}, Failure{1, outage}},
+		"a final error in between":     {[]int16{outage, tooLarge}, Failure{0, outage}},
+		"a corrupt batch in between":   {[]int16{outage, corrupt}, Failure{0, outage}},
+		"an outage after a corruption": {[]int16{corrupt, outage}, Failure{1, outage}},
+		"the failed one was stored":    {[]int16{kerr.RequestTimedOut.Code, 0}, Failure{}},
+	} {
+		f := &FailedBatches{total: new(atomic.Int64)}
+		for sequence, code := range c.codes {
+			if b := batchAt(0, int32(sequence)); code == inherited {
+				f.Record(b, f.Before(b).Code, false)
+			} else {
+				f.Record(b, code, true)
+			}
+		}
+		if got := f.Before(batchAt(0, int32(len(c.codes)))); got != c.want || f.IsEmpty() != (c.want == Failure{}) {
+			t.Errorf("%s: the next batch follows %+v, want %+v; empty: %v", name, got, c.want, f.IsEmpty())
+		}
+	}
+}
+
+func TestFailedBatchesOfAllConnectionsHaveALimit(t *testing.T) {
+	total := new(atomic.Int64)
+	connect := func(partitions int) *FailedBatches {
+		f := &FailedBatches{total: total}
+		for partition := range partitions {
+			f.Record(batchAt(partition, 0), kerr.NotEnoughReplicas.Code, true)
+		}
+		return f
+	}
+	var first *FailedBatches
+	for range maxFailedPerServer / maxFailedPerConn {
+		if first = connect(maxFailedPerConn); first.checkLimits() != nil {
+			t.Fatalf("a connection is closed at %d entries in all", total.Load())
+		}
+	}
+	small, large := connect(minFailedPerConn), connect(minFailedPerConn+1)
+	if small.checkLimits() != nil || large.checkLimits() == nil {
+		t.Errorf("above the limit, a small connection gets %v, and a large one %v", small.checkLimits(), large.checkLimits())
+	}
+	for partition := range maxFailedPerConn {
+		first.Record(batchAt(partition, 0), 0, true)
+	}
+	if err := large.checkLimits(); err != nil {
+		t.Errorf("after the retries of another connection have succeeded: %v", err)
+	}
+}

@@ -1,0 +1,92 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/internal/server"
+	"github.com/oncelog/oncelog/log"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/replication"
+)
+
+// This file keeps the batches of an idempotent producer in order after one of them has got a retriable error (decision 0201).
+// The batches in flight behind that one get the same error:
+//
+//   - always, if the partition does not know the producer. It would accept any sequence number, and could then never store the
+//     failed batch.
+//   - in place of OUT_OF_ORDER_SEQUENCE_NUMBER, if the partition knows the producer and an outage has caused the failure. That
+//     error makes some clients raise their epoch, and store records twice, or abort their transaction.
+
+// errBehindFailure marks the error of a batch that was rejected only because an earlier one has failed.
+var errBehindFailure = errors.New("an earlier batch of this producer has failed, and must be stored first")
+
+// errBehind returns the error for a batch that is in flight behind f.
+func errBehind(f server.Failure) error {
+	return fmt.Errorf("%w (sequence number %d): %w", errBehindFailure, f.Sequence, kerr.ErrorForCode(f.Code))
+}
+
+// identity returns the identity of p's batch. ok is false if it has no header, or its producer is not idempotent.
+func (p *producePartition) identity() (b server.Batch, ok bool) {
+	header, err := record.Peek(p.batch)
+	if err != nil || header.ProducerID() < 0 {
+		return b, false
+	}
+	return server.NewBatch(p.name, p.id, p.number, header.ProducerID(), header.ProducerEpoch(), header.BaseSequence()), true
+}
+
+// markBehindFailures sets the field behind of each partition whose batch is in flight behind a failed one.
+func markBehindFailures(failed *server.FailedBatches, all []producePartition) {
+	if failed.IsEmpty() {
+		return
+	}
+	for i := range all {
+		if batch, ok := all[i].identity(); ok {
+			all[i].behind = failed.Before(batch)
+		}
+	}
+}
+
+// recordFailures notes the outcome of each batch for those that follow it on the connection.
+func recordFailures(failed *server.FailedBatches, all []producePartition) {
+	for i := range all {
+		p := &all[i]
+		if p.err == nil && failed.IsEmpty() {
+			continue
+		}
+		if batch, ok := p.identity(); ok {
+			failed.Record(batch, protocol.Code(p.err), !errors.Is(p.err, errBehindFailure))
+		}
+	}
+}
+
+// checkOrder returns an error if p's batch would overtake a failed one. If that depends on what the log has now, it also returns
+// the leader epoch to which the append must be limited, because the log can be truncated before a later one. Otherwise that is 0.
+func (p *producePartition) checkOrder() (leaderEpoch int32, err error) {
+	earlier := p.behind
+	if earlier.Code == 0 {
+		earlier = p.verified.behind
+	}
+	if earlier.Code == 0 {
+		return 0, nil
+	}
+	leaderEpoch = max(p.partition.Leadership().Epoch, 1)
+	if !knowsProducer(p.partition, p.batch.ProducerID()) {
+		return 0, errBehind(earlier)
+	}
+	return leaderEpoch, nil
+}
+
+// isOutOfOrderByOutage reports whether p's batch was rejected as out of order while it was in flight behind one that an outage has failed.
+func (p *producePartition) isOutOfOrderByOutage() bool {
+	return p.behind.IsOutage() && errors.As(p.err, new(*log.OutOfOrder))
+}
+
+// knowsProducer reports whether the partition has the state of a producer, from a batch or from a marker.
+func knowsProducer(p *replication.Partition, producerID int64) bool {
+	_, epoch, _ := p.Log().OpenTransaction(producerID)
+	return epoch >= 0
+}
