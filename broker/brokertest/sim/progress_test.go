@@ -292,8 +292,8 @@ func (l *probeLog) acknowledge(value string, at position) {
 func (n *nemesis) produce(ctx context.Context, o *operator, p partition, leader int32) error {
 	value := n.written.nextValue()
 	e := verify.Event{Kind: verify.Send, Process: value, Topic: p.topic, Partition: p.index, Value: value}
-	recorded := !n.judged && !p.isLate() &&
-		p.topic != compacted && p.topic != trimmed && p.topic != abortedTopic && p.topic != letterTopic
+	isOfSide := slices.Contains([]string{compacted, trimmed, abortedTopic}, p.topic) || slices.Contains(semantics, semantic(p.topic))
+	recorded := !n.judged && !p.isLate() && !isOfSide && p.topic != letterTopic
 	if recorded {
 		n.recorder.Add(e)
 	}
