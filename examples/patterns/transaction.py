@@ -3,6 +3,10 @@
 The argument chooses what happens when the group takes partitions away:
   ignore  nothing, so their receipts are committed later without their offsets
   revoke  a callback ends the transaction first
+
+If an instance dies in its commit and the group rebalances twice, librdkafka can begin
+again at the first order. A real program needs the workaround for that:
+https://github.com/oncelog/oncelog/blob/main/docs/results/clients.md#two-rebalances
 """
 
 import sys

@@ -20,13 +20,17 @@ var (
 	newProducer   = &workaround{"new-producer", "A new producer for each transaction", "/late-EndTxn/"}
 	oneInFlight   = &workaround{"one-in-flight", "`max.in.flight=1`", "/confluent-.*/idempotence/"}
 	fetchAgain    = &workaround{"fetch-again", "After the first `begin`, fetch the committed offset again, and skip the input before it",
-		"(aiokafka|kafkajs).*/rebalance-before-EndTxn"}
+		"(aiokafka|kafkajs).*rebalances?-before-EndTxn"}
+	fetchOnAssign = &workaround{"fetch-on-assign", "[Fetch the offsets in the rebalance callback](#two-rebalances)",
+		"/confluent-.*/two-rebalances"}
 	storeOffsets = &workaround{"store-offsets", "`enable.auto.offset.store=false`, and `store_offsets` after each record",
 		"^python/confluent-kafka.*/shutdown/(automatic|commit)"}
 	autoCommit = &workaround{"auto-commit", "Leave `AutoCommit.Enable` on, which commits only marked offsets", "sarama.*/OffsetCommit"}
 	ownCommits = &workaround{"own-commits", "`autocommit: false`, and `message.commit()`", "platformatic.*/shutdown/(plain|automatic)"}
 
-	workarounds = []*workaround{oneSend, oneInFlight, earlyMetadata, newProducer, fetchAgain, storeOffsets, autoCommit, ownCommits}
+	workarounds = []*workaround{
+		oneSend, oneInFlight, earlyMetadata, newProducer, fetchAgain, fetchOnAssign, storeOffsets, autoCommit, ownCommits,
+	}
 )
 
 // A cell is one library in one situation.

@@ -85,7 +85,7 @@ func (s *scene) connect(options ...kgo.Opt) *kgo.Client {
 }
 
 func (s *scene) createOutput() { s.createTopic(s.settings.Topic, partitions) }
-func (s *scene) createInput()  { s.createTopic(s.settings.Input, 1) }
+func (s *scene) createInput()  { s.createTopic(s.settings.Input, 1+s.emptyInputs) }
 
 // createTopic creates a topic whose partitions have different leaders, unless s.oneLeader is set.
 func (s *scene) createTopic(topic string, partitions int32) {
@@ -162,13 +162,16 @@ func (s *scene) committedOffset() (offset int64) {
 
 // awaitState returns when the transactional id has this state.
 func (s *scene) awaitState(id, wanted string) {
-	s.Retry("wait for "+wanted, func() error {
-		described, err := s.admin.DescribeTransactions(s.Ctx, id)
-		if state := described[id].State; err == nil && state != wanted {
-			return fmt.Errorf("the transaction's state is %q", state)
-		}
-		return err
-	})
+	s.Retry("wait for "+wanted, func() error { return s.checkState(id, wanted) })
+}
+
+// checkState returns an error unless the transactional id has this state.
+func (s *scene) checkState(id, wanted string) error {
+	described, err := s.admin.DescribeTransactions(s.Ctx, id)
+	if state := described[id].State; err == nil && state != wanted {
+		return fmt.Errorf("the transaction's state is %q", state)
+	}
+	return err
 }
 
 // fence ends the open transaction of an id, as a new producer does.

@@ -36,6 +36,8 @@ type scene struct {
 	programs  []*program
 	topics    []string
 	history   history
+
+	emptyInputs int32 // how many partitions without records the input has, after partition 0
 }
 
 var must, concurrently = harness.Must, harness.Concurrently

@@ -138,6 +138,8 @@ var situations = slices.Concat(
 			{name: "only offsets", condition: "without output", attempts: 2, quick: true, play: (*scene).commitOnlyOffsets},
 			{name: "rebalance before the offsets", condition: rebalance, attempts: 2, quick: true, play: (*scene).rebalanceBeforeOffsets},
 			{name: "rebalance before EndTxn", condition: rebalance, quick: true, play: (*scene).rebalanceBeforeEndTxn},
+			{name: "two rebalances before EndTxn", condition: "after two rebalances", attempts: 3,
+				play: (*scene).twoRebalancesBeforeEndTxn},
 			{name: "restart", condition: transactionalInput, attempts: 2, quick: true, play: (*scene).restartPipeline},
 		}),
 		situation{name: "AddOffsetsToTxn", quick: true, needs: usesTV1, play: (*scene).disturbPipeline}.with(addOffsets.faults()),

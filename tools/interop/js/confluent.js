@@ -1,6 +1,6 @@
 // The adapter of @confluentinc/kafka-javascript, with its promisified API and the properties of librdkafka.
 'use strict'
-const { Kafka } = require('@confluentinc/kafka-javascript').KafkaJS
+const { ErrorCodes, Kafka } = require('@confluentinc/kafka-javascript').KafkaJS
 const { drive, login } = require('./driven')
 const api = require('./kafkajs-api')
 
@@ -52,6 +52,7 @@ class Consumer extends api.Consumer {
       'isolation.level': settings.uncommitted ? 'read_uncommitted' : 'read_committed',
       'fetch.wait.max.ms': 100,
       'max.partition.fetch.bytes': settings.fetchBytes,
+      rebalance_cb: settings.fetchOnAssign && this.fetchOnAssign,
       ...(settings.kind === 'consumer'
         ? { 'group.protocol': 'consumer' }
         : { 'heartbeat.interval.ms': 500, 'session.timeout.ms': settings.sessionMillis }),
@@ -60,6 +61,13 @@ class Consumer extends api.Consumer {
     await this.client.subscribe({ topics: this.topics() })
     if (settings.offset) this.seek(settings.offset)
     await this.client.run({ eachMessage: this.handle })
+  }
+
+  // The library assigns the partitions that the callback returns. Its assign takes offsets only as numbers.
+  fetchOnAssign = async (event, partitions) => {
+    if (event.code !== ErrorCodes.ERR__ASSIGN_PARTITIONS || partitions.length === 0) return undefined
+    const committed = await this.client.committed(partitions)
+    return committed.map(({ topic, partition, offset }) => ({ topic, partition, ...(offset && { offset: Number(offset) }) }))
   }
 
   // The library reports the errors of a running consumer only to its logger.

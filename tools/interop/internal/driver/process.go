@@ -60,6 +60,7 @@ type Settings struct {
 	Commits           string `json:"commits,omitempty"`           // auto: automatic commits; revoke: a commit in the rebalance listener
 	StoreOffsets      bool   `json:"storeOffsets,omitempty"`      // with librdkafka and OneByOne, the program stores the offsets
 	OneInFlight       bool   `json:"oneInFlight,omitempty"`       // with librdkafka, max.in.flight=1
+	FetchOnAssign     bool   `json:"fetchOnAssign,omitempty"`     // with librdkafka, the rebalance callback fetches the offsets
 	EarlyMetadata     bool   `json:"earlyMetadata,omitempty"`     // with kafka-python, the group metadata is that of the last poll
 	InHandler         bool   `json:"inHandler,omitempty"`         // with confluent-js, eachMessage returns only at the next poll
 	FailFast          bool   `json:"failFast,omitempty"`          // send returns at the first failure; JavaScript always does in a transaction

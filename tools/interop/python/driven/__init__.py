@@ -25,6 +25,7 @@ class Settings(NamedTuple):
     commits: str = ""
     storeOffsets: bool = False
     oneInFlight: bool = False
+    fetchOnAssign: bool = False
     inHandler: bool = False
     failFast: bool = False
     earlyMetadata: bool = False

@@ -123,6 +123,8 @@ class Consumer:
         self.close = self.consumer.close
 
         def assign(consumer: Any, partitions: list[Any]) -> None:
+            if self.settings.fetchOnAssign and partitions:
+                partitions = consumer.committed(partitions)
             if wanted.offset >= 0:
                 for partition in partitions:
                     partition.offset = wanted.offset
@@ -131,12 +133,13 @@ class Consumer:
             else:
                 consumer.assign(partitions)
 
+        moves_start = wanted.offset >= 0 or self.settings.fetchOnAssign
         if wanted.kind == "assign":
             at = kafka.TopicPartition(self.settings.input, self.settings.inputPartition)
             assign(self.consumer, [at])
         elif self.settings.commits == "revoke":
             self.consumer.subscribe([wanted.settings.input], on_revoke=self.revoked)
-        elif self.settings.safest and wanted.offset < 0:
+        elif self.settings.safest and not moves_start:
             self.consumer.subscribe([wanted.settings.input])
         else:
             self.consumer.subscribe([wanted.settings.input], on_assign=assign)
