@@ -28,7 +28,7 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./br
 BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns family hazards race check golden released sim members planted mutants pages site cross explanations interop compare-kafka races
+SAME_BUILD := test test-all test-long test-patterns patterns family hazards race check golden released sim members planted mutants pages site cross explanations interop compare-kafka races followers producers
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) $(BUILD_FLAGS)
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -198,6 +198,9 @@ soak: site ## run demos and faults in the playground for ten minutes, and measur
 
 crash: ## kill a broker ROUNDS times under load
 	$(GO) test -count=1 -run '^TestKilledUnderLoad$$' -v -timeout 30m ./cmd/oncelog/e2e -rounds $(ROUNDS) -seed $(SEED)
+
+producers: $(if $(PROGRAM),,build) ## kill and restart brokers while new producers of confluent-kafka and Java write
+	tools/followers/run.sh -producers -trials '$(ONLY)' $(if $(QUICK),-quick) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
 
 judge: ## fuzz how three replicas append, with LEADERSHIPS changes of leader
 	$(GO) test -count=1 -run '^TestAppendFuzz$$' -v -timeout 30m ./replication -leaderships $(LEADERSHIPS)

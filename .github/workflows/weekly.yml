@@ -28,6 +28,7 @@ jobs:
           - run: make waits
           - {run: make waits WAITS=faults, minutes: 45}
           - run: make followers
+          - run: make producers
           - {run: make try, apt: sqlite3, minutes: 180}
           - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
           - run: make find-kafka

@@ -18,7 +18,7 @@ import (
 // racks lists the racks of brokers 1, 2 and 3.
 var racks = []string{"a", "b", "c"}
 
-// A cluster is three brokers of oncelog dev.
+// A cluster is the brokers of one oncelog dev.
 type cluster struct {
 	Bootstrap string `json:"bootstrap"`
 	Console   string `json:"console"`
@@ -29,14 +29,15 @@ type cluster struct {
 	input   io.Closer // closing it stops the brokers
 }
 
-func startCluster(ctx context.Context, parent, name string) (*cluster, error) {
+// startCluster runs oncelog dev with flags, and keeps its data and its log in the directory parent.
+func startCluster(ctx context.Context, parent, name string, flags []string) (*cluster, error) {
 	c := &cluster{dir: filepath.Join(parent, name)}
 	var err error
 	if c.log, err = os.Create(c.dir + ".log"); err != nil {
 		return nil, err
 	}
-	c.process = exec.CommandContext(ctx, *program, "dev", "--brokers", "3", "--racks", strings.Join(racks, ","), "--faults",
-		"--port", "0", "--log-dirs", c.dir, "--until-eof", "-v", "-o", "json", "--set", "auto.leader.rebalance.enable=false")
+	c.process = exec.CommandContext(ctx, *program, append([]string{"dev", "--port", "0", "--log-dirs", c.dir, "--until-eof", "-v",
+		"-o", "json", "--set", "auto.leader.rebalance.enable=false"}, flags...)...)
 	c.process.Stderr = c.log
 	input, inputErr := c.process.StdinPipe()
 	output, outputErr := c.process.StdoutPipe()

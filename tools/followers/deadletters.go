@@ -36,7 +36,7 @@ func tryDeadLetters(ctx context.Context, c *cluster) error {
 	if _, _, stopped := worker.result(); err != nil || stopped != nil {
 		return errors.Join(err, stopped)
 	}
-	letters, err := readAll(ctx, client)
+	letters, err := readAll(ctx, client, deadTopic)
 	if err == nil {
 		err = checkDeadLetters(letters, jobs)
 	}
@@ -87,20 +87,21 @@ func configureGroup(ctx context.Context, client *kgo.Client) error {
 	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
 }
 
-// readAll returns the records of the dead-letter topic, which the client consumes, up to its current end.
-func readAll(ctx context.Context, client *kgo.Client) (records []*kgo.Record, err error) {
+// readAll returns the records of a topic with one partition, which the client consumes, up to its current end. If the topic has
+// transactions, the client must keep control records.
+func readAll(ctx context.Context, client *kgo.Client, topic string) (records []*kgo.Record, err error) {
 	ctx, cancel := context.WithTimeout(ctx, *stepTimeout)
 	defer cancel()
-	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, deadTopic)
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
 	if err = errors.Join(err, ends.Error()); err != nil {
 		return nil, err
 	}
-	for int64(len(records)) < ends[deadTopic][0].Offset {
+	for next := int64(0); next < ends[topic][0].Offset; {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return nil, err
 		}
-		records = append(records, fetches.Records()...)
+		fetches.EachRecord(func(r *kgo.Record) { records, next = append(records, r), r.Offset+1 })
 	}
 	return records, nil
 }

@@ -1,13 +1,18 @@
 // Command followers checks with real clients that consumers with client.rack read from the follower in their rack, and that
 // they go on without a gap, a reset or an aborted record when it fails. It also checks the dead letters of Java's share consumer.
+// With -producers, it checks instead that no outage makes a new producer of confluent-kafka or Java fail or lose a record.
 // run.sh installs the clients and runs it in this directory.
 //
-//	broker.go       the three brokers, their faults and their events
-//	writer.go       commits and aborts transactions
-//	readers.go      runs the clients
-//	trial.go        one fault, with all clients
-//	deadletters.go  the share consumer
-//	check.go        the verdicts
+//	broker.go          the brokers, their faults and their events
+//	writer.go          commits and aborts transactions
+//	readers.go         runs the consumers
+//	trial.go           one fault, with all consumers
+//	deadletters.go     the share consumer
+//	check.go           the verdicts on consumers
+//	producers.go       runs the short-lived producers
+//	situations.go      the outages that they meet
+//	producer_trial.go  one situation, with all producers
+//	producer_check.go  the verdicts on producers
 package main
 
 import (
@@ -17,6 +22,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -26,15 +32,22 @@ var (
 	program     = flag.String("program", "../../bin/oncelog", "the oncelog to check")
 	classpath   = flag.String("classpath", "", "of the Java clients; run.sh sets it")
 	python      = flag.String("python", "", "the Python that has the clients; run.sh sets it")
-	clients     = flag.String("clients", strings.Join(allClients, ","), "the clients that read from the follower")
-	trials      = flag.String("trials", strings.Join(allTrials, ","), "what to check")
+	clients     = flag.String("clients", "", "the client libraries, separated by commas (default: all)")
+	trials      = flag.String("trials", "", "what to check, separated by commas (default: all)")
+	producers   = flag.Bool("producers", false, "check short-lived producers in outages, instead of consumers")
+	quick       = flag.Bool("quick", false, "with -producers, cause each outage once, and by default only the first three")
 	stepTimeout = flag.Duration("patience", 2*time.Minute, "how long each step may take")
 )
 
 var (
 	allClients = []string{"java", "franz-go", "librdkafka", "aiokafka", "kafka-python"}
 	allTrials  = []string{"kill", "pause", "isolate", "dead-letters"}
+
+	producerClients = []string{"librdkafka", "java"}
 )
+
+// logsDir is where a failed run leaves its files. The workflows upload that directory.
+const logsDir = "../../out"
 
 func main() {
 	flag.Parse()
@@ -47,15 +60,21 @@ func main() {
 	}
 }
 
-// run performs each check that -trials selects (a fault of a follower, or dead letters) on a new cluster. It keeps the
-// data and the logs if one fails.
+// run performs each check that -trials selects (a fault of a follower, dead letters, or a situation of producers) on a new
+// cluster. It keeps the data and the logs if one fails.
 func run(ctx context.Context) error {
-	names, clientsErr := chosen("-clients", *clients, allClients)
-	kinds, trialsErr := chosen("-trials", *trials, allTrials)
-	if err := errors.Join(clientsErr, trialsErr); err != nil {
+	names, kinds, err := selection()
+	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "followers-")
+	parent, err := filepath.Abs(logsDir)
+	if err == nil {
+		err = os.MkdirAll(parent, 0o755)
+	}
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(parent, "followers-")
 	if err != nil {
 		return err
 	}
@@ -72,20 +91,48 @@ func run(ctx context.Context) error {
 	return os.RemoveAll(dir)
 }
 
+// selection returns the clients and the trials that the flags select.
+func selection() (names, kinds []string, err error) {
+	knownClients, knownTrials := allClients, allTrials
+	if *producers {
+		knownClients, knownTrials = producerClients, nil
+		for _, s := range situations {
+			if s.quick || !*quick || *trials != "" {
+				knownTrials = append(knownTrials, s.name)
+			}
+		}
+	}
+	names, clientsErr := chosen("-clients", *clients, knownClients)
+	kinds, trialsErr := chosen("-trials", *trials, knownTrials)
+	return names, kinds, errors.Join(clientsErr, trialsErr)
+}
+
 func runTrial(ctx context.Context, dir, kind string, names []string) (err error) {
-	c, err := startCluster(ctx, dir, kind)
+	flags := []string{"--brokers", "3", "--racks", strings.Join(racks, ","), "--faults"}
+	i := slices.IndexFunc(situations, func(s situation) bool { return s.name == kind })
+	if i >= 0 {
+		flags = situations[i].devFlags()
+	}
+	c, err := startCluster(ctx, dir, kind, flags)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.stop()) }()
+	if i >= 0 {
+		return tryProducers(ctx, c, situations[i], names)
+	}
 	if kind == "dead-letters" {
 		return tryDeadLetters(ctx, c)
 	}
 	return tryFault(ctx, c, kind, names)
 }
 
-// chosen splits the comma-separated value of a flag into words, and returns an error if one is not in known.
+// chosen splits the comma-separated value of a flag into words, and returns an error if one is not in known. An empty value
+// selects all.
 func chosen(flagName, value string, known []string) ([]string, error) {
+	if value == "" {
+		return known, nil
+	}
 	words := strings.Split(value, ",")
 	for _, word := range words {
 		if !slices.Contains(known, word) {

@@ -72,7 +72,7 @@ func (r *reader) result() ([]record, time.Duration, error) {
 func (r *reader) readProcess(ctx context.Context, c *cluster, topic, rack string) error {
 	args := []string{*python, "-B", "readers.py"}
 	if strings.HasPrefix(r.name, "java") {
-		args = []string{"java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", *classpath, "Readers"}
+		args = javaCommand("Readers")
 	}
 	process := exec.CommandContext(ctx, args[0], append(args[1:], r.name, c.Bootstrap, topic, rack)...)
 	process.Stderr = c.log
@@ -92,6 +92,11 @@ func (r *reader) readProcess(ctx context.Context, c *cluster, topic, rack string
 		r.add(one)
 	}
 	return errors.Join(errors.New("its output has ended"), lines.Err(), process.Wait())
+}
+
+// javaCommand returns the command that starts a small JVM with the clients. args are further options and the main class.
+func javaCommand(args ...string) []string {
+	return append([]string{"java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", *classpath}, args...)
 }
 
 // readFranz consumes partition 0 of topic with franz-go, in this process and as a client of rack, and adds the
