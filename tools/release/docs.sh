@@ -38,6 +38,7 @@ readme() {
     }
     {
       sub(/^This runs a broker on .*/, "This runs the same broker:")
+      sub(/lose and duplicate a record:$/, "lose and duplicate a record. If you have installed oncelog, leave out `bin/`:")
       sub(/does not need `make dev`/, "needs no other broker")
       sub(/The broker of `make dev`/, "The broker of `oncelog dev`")
       sub(/\.\/tools\/packages\/pypi/, pypi)

@@ -49,6 +49,10 @@ type manualPage struct {
 	text string
 }
 
+// withoutMake turns make dev into the command that it runs, so that later commands of the page have their broker. It keeps the
+// line numbers.
+var withoutMake = strings.NewReplacer("```sh\nmake dev\n```\n\n", "```console\n$ oncelog dev --faults\n...\n```\n")
+
 // manualPages returns the pages that TestManual runs. Those with the most go commands come first, because they take longest.
 func manualPages(t *testing.T) (pages []manualPage) {
 	t.Helper()
@@ -66,7 +70,7 @@ func manualPages(t *testing.T) (pages []manualPage) {
 				t.Fatal(err)
 			}
 			if !strings.Contains(pattern, "*") || strings.Contains(string(text), "```console") {
-				pages = append(pages, manualPage{file, string(text)})
+				pages = append(pages, manualPage{file, withoutMake.Replace(string(text))})
 			}
 		}
 	}
