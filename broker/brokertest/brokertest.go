@@ -13,9 +13,8 @@
 // the bubble. Tests may run in parallel; each broker is isolated. When the test ends, the broker is closed and leaves
 // no goroutine behind.
 //
-// In a bubble, time stops forever if one goroutine waits for a mutex whose holder waits for a timer. Clients do that:
-// franz-go requests its producer id under a mutex, and sleeps there before a retry. A test that breaks brokers before
-// the client produces should therefore call kgo.Client.ProducerID first.
+// With franz-go in a bubble, run go test -tags synctests. Without that build tag, the client can wait for a mutex during
+// a request, which stops virtual time, and the test hangs. This happens mostly with a cluster or a long fault.
 package brokertest
 
 import (
