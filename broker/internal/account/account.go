@@ -116,7 +116,8 @@ type period struct {
 	idleGroups map[string][]string // by topic; they have no line of their own
 	hidden     map[string]*writes  // the topics of Kafka Streams that get no line
 
-	deletedPartitions []history.PartitionID // of the topics in deleted
+	lacksFetches      bool                        // of some topic in partitions
+	deletedDeliveries map[string][]*history.Event // in the partitions of the topics in deleted, by share group
 }
 
 // Of returns the account of a period.

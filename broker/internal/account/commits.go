@@ -138,9 +138,9 @@ func (p *period) addAcknowledgments(r *reading) {
 			r.mayLackAcknowledgments = r.mayLackAcknowledgments || !one.hasWrites // brokers discard both together
 		}
 	}
-	for _, id := range p.deletedPartitions {
-		if r.topics[id.Topic] == nil || !slices.Contains(p.partitions[id.Topic], id.Partition) {
-			all = append(all, inPeriod(p, p.History.Partition(id).Deliveries)...)
+	for _, e := range p.deletedDeliveries[r.group] {
+		if r.topics[e.Topic] == nil || !slices.Contains(p.partitions[e.Topic], e.Partition) {
+			all = append(all, e)
 		}
 	}
 	for _, e := range slices.SortedFunc(slices.Values(all), (*history.Event).Compare) {

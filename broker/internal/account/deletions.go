@@ -8,16 +8,18 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/history"
 )
 
-// findDeletions sets p.deleted and p.deletedPartitions. The brokers drop the history of fetches of a topic that is deleted.
+// findDeletions sets p.deleted and p.deletedDeliveries. The brokers drop the history of fetches of a topic that is deleted.
 func (p *period) findDeletions() {
-	p.deleted = map[string]int64{}
+	p.deleted, p.deletedDeliveries = map[string]int64{}, map[string][]*history.Event{}
 	for _, id := range p.History.PartitionIDs() {
 		if !p.selects(id.Topic) || strings.HasPrefix(id.Topic, "__") { // the brokers' own
 			continue
 		}
 		if at := p.History.DeletedBy(id, p.isGone(id), p.from); at != 0 {
 			p.deleted[id.Topic] = max(p.deleted[id.Topic], at)
-			p.deletedPartitions = append(p.deletedPartitions, id)
+			for _, e := range inPeriod(p, p.History.Partition(id).Deliveries) {
+				p.deletedDeliveries[e.Group] = append(p.deletedDeliveries[e.Group], e)
+			}
 		}
 	}
 }

@@ -174,7 +174,7 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 		}
 		r.include(began)
 		r.extend(fetched.SentAt(fetched.End - 1).To)
-		current := one.current.Partition(id)
+		current := one.current
 		records, aborted := contentsOf(current, first, fetched.End)
 		d.count, d.aborted = d.count+records, d.aborted+aborted
 		if fetched.Committed {
@@ -193,8 +193,13 @@ func (p *period) addReader(r *reading, id history.PartitionID, reader *readers.R
 
 // hasFetches reports whether all deliveries of a topic to a group in the period are known. An empty group stands for any client.
 func (p *period) hasFetches(group, name string) bool {
+	return p.coversFetches(name) && !p.mayHaveReadDeleted(group, name)
+}
+
+// coversFetches reports whether a topic exists, and its history of fetches has no gap in the period.
+func (p *period) coversFetches(name string) bool {
 	topic := p.Sources.Topics[name]
-	if topic == nil || topic.Fetches == nil || p.mayHaveReadDeleted(group, name) {
+	if topic == nil || topic.Fetches == nil {
 		return false
 	}
 	return topic.Fetches.Missing == "" || topic.Fetches.Since < p.from
@@ -301,10 +306,8 @@ func (p *period) sentText(r *reading) string {
 
 // hasAllFetches is hasFetches for all selected topics, including those that were deleted.
 func (p *period) hasAllFetches(group string) bool {
-	for topic := range p.partitions {
-		if !p.hasFetches(group, topic) {
-			return false
-		}
+	if p.lacksFetches {
+		return false
 	}
 	for topic := range p.deleted {
 		if p.mayHaveReadDeleted(group, topic) {

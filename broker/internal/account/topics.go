@@ -15,14 +15,14 @@ import (
 
 // A part holds the writes to one partition.
 type part struct {
-	*history.Partition                  // also has those of deleted topics with its name
-	current            *history.History // since the partition was created
-	hasWrites          bool             // the events have all writes of the period
-	wasReplaced        bool             // it was deleted after a write of the period, and created again
-	coveredEnd         int64            // each offset before it has the event of its write
+	*history.Partition                    // also has those of deleted topics with its name
+	current            *history.Partition // since the partition was created
+	hasWrites          bool               // the events have all writes of the period
+	wasReplaced        bool               // it was deleted after a write of the period, and created again
+	coveredEnd         int64              // each offset before it has the event of its write
 }
 
-// findPartitions sets p.partitions and p.parts.
+// findPartitions sets p.partitions and p.lacksFetches.
 func (p *period) findPartitions() {
 	p.partitions = map[string][]int32{}
 	for name, topic := range p.Sources.Topics {
@@ -38,6 +38,9 @@ func (p *period) findPartitions() {
 		}
 	}
 	maps.DeleteFunc(p.partitions, func(name string, _ []int32) bool { return !p.selects(name) })
+	for name := range p.partitions {
+		p.lacksFetches = p.lacksFetches || !p.coversFetches(name)
+	}
 }
 
 func (s Scope) selectsAll() bool { return len(s.Topics) == 0 && s.Group == "" }
@@ -49,8 +52,8 @@ func (p *period) selects(topic string) bool {
 
 func (p *period) part(id history.PartitionID) *part {
 	if p.parts[id] == nil {
-		one := &part{Partition: p.History.Partition(id), current: p.History.SinceCreated(id)}
-		current := one.current.Partition(id)
+		current := p.History.Partition(id).SinceCreated()
+		one := &part{Partition: p.History.Partition(id), current: current}
 		one.wasReplaced = len(inPeriod(p, one.Batches)) > len(inPeriod(p, current.Batches))
 		one.hasWrites = !p.Partial && (p.active != nil || !one.wasReplaced && current.CoversAllWrites())
 		one.coveredEnd = current.CoveredEnd()
@@ -152,7 +155,7 @@ func (p *period) writesTo(topic string, failed *failures) *writes {
 // deletedOf counts the records of the period that are before the log start offset of a partition.
 func (p *period) deletedOf(id history.PartitionID) (n int64) {
 	start := cmp.Or(p.Sources.Topics[id.Topic], new(Topic)).Starts[id.Partition]
-	for _, b := range inPeriod(p, p.part(id).current.Partition(id).Batches) {
+	for _, b := range inPeriod(p, p.part(id).current.Batches) {
 		if b.TruncatedBy == nil {
 			n += max(min(b.LastOffset+1, start)-b.Offset, 0)
 		}

@@ -38,13 +38,39 @@ func (h *History) ActivitySince(since time.Time) *Activity {
 			a.groups[e.Group] = true
 		}
 	}
+	a.addContinued(h, since)
 	return a
+}
+
+// addContinued adds the topics of the transactions that began before since, and have ended or got a rejection afterwards. Only
+// then can their earlier records turn out to be lost.
+func (a *Activity) addContinued(h *History, since time.Time) {
+	epochs := map[[2]int64]bool{}
+	epochOf := func(e *Event) [2]int64 { return [2]int64{e.ProducerID, int64(e.ProducerEpoch)} }
+	isNew := func(e *Event) bool { return !time.Unix(0, e.At).Before(since) }
+	for _, t := range h.Transactions {
+		if isNew(t.last) {
+			epochs[epochOf(t.Begin)] = true
+		}
+	}
+	for _, attempt := range h.Attempts {
+		if epochs[epochOf(attempt.Event)] {
+			a.topics[attempt.Topic] = true
+		}
+	}
+	for _, r := range h.Rejections {
+		if r.Aborted != nil && isNew(r.Event) {
+			for _, b := range r.Aborted.Batches {
+				a.topics[b.Topic] = true
+			}
+		}
+	}
 }
 
 // HasPartition reports whether a batch was appended to a partition.
 func (a *Activity) HasPartition(id PartitionID) bool { return a == nil || a.written[id] }
 
-// HasTopic reports whether a client has tried to write to a topic.
+// HasTopic reports whether a client has tried to write to a topic, or has gone on with a transaction that can lack records there.
 func (a *Activity) HasTopic(name string) bool { return a == nil || a.topics[name] }
 
 // HasGroup reports whether a client has joined or left a group, committed for it, or was rejected by it.

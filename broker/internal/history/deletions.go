@@ -12,7 +12,7 @@ import (
 // DeletedBy returns the latest time, in nanoseconds since 1970, at which a partition with records can have been deleted. It returns 0
 // if that has not happened since the time from. isGone says that no partition has this name now.
 func (h *History) DeletedBy(id PartitionID, isGone bool, from int64) int64 {
-	p, until := h.Partition(id), int64(math.MaxInt64)
+	p, until := entry(h.partitions, id), int64(math.MaxInt64)
 	if !isGone {
 		if p.recreated == nil {
 			return 0

@@ -16,6 +16,9 @@ type Group struct {
 	Rejections []*Rejection
 
 	DroppedCommits []*Event // on their way to the broker, without an error
+
+	commits []*Commit // of all partitions
+	later   laterCommits
 }
 
 // A Commit is an offset that was stored for a group.
@@ -54,7 +57,7 @@ func (h *History) Group(name string) *Group {
 	if g.Commits == nil {
 		g.Commits = map[PartitionID][]*Commit{}
 	}
-	return g
+	return g.from(h.first)
 }
 
 // RebalanceDuring returns the newest start of a rebalance between two times, or nil. With KIP-848, one can follow another without the
@@ -105,6 +108,7 @@ func (h *History) findGroups() {
 			c, id := &Commit{Event: e}, e.PartitionID()
 			g, p := h.Group(e.Group), h.Partition(id)
 			g.Commits[id], p.Commits = append(g.Commits[id], c), append(p.Commits, c)
+			g.commits = append(g.commits, c)
 		}
 	}
 }

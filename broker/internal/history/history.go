@@ -13,6 +13,7 @@
 //	resets.go        the errors that a reset has caused
 //	clears.go        the records that clears have deleted
 //	deletions.go     when a topic was deleted, and the errors that this has caused
+//	parts.go         what has happened since a topic was created again
 //	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time
 //	aside.go         the events of the strict mode and of the schema registry
@@ -24,6 +25,7 @@ package history
 import (
 	"slices"
 	"sort"
+	"sync"
 	"time"
 
 	"github.com/oncelog/oncelog/protocol/event"
@@ -78,9 +80,8 @@ type History struct {
 	FailedFetches []*Request // the broker has served them, but their clients may not have got the records, or not asked for them
 	DeadLetters   []*Event   // the writes to dead-letter topics, and the failures to write there
 
-	raw        []event.Event
 	events     []Event
-	parts      map[string][]*History // the results of SinceCreated, by topic
+	first      *Event // of a part; nil for the whole history. See SinceCreated
 	partitions map[PartitionID]*Partition
 	elections  map[string][]*Event // by topic
 	groups     map[string]*Group
@@ -92,21 +93,22 @@ type History struct {
 
 	deletions      []*Event // the DeleteTopics requests
 	missingRetries []*Event
-	libraries      *Libraries // set on first use
+	hits           []*Hit
+	outages        []*Outage
+	libraries      func() *Libraries // computed on first use
 }
 
 // New returns the history of the given events, which are oldest first and must not be changed afterwards.
-func New(events []event.Event) *History { return build(events, 1) }
-
-func build(events []event.Event, firstPosition int) *History {
+func New(events []event.Event) *History {
 	h := &History{
-		raw: events, events: make([]Event, len(events)), parts: map[string][]*History{}, partitions: map[PartitionID]*Partition{},
+		events: make([]Event, len(events)), partitions: map[PartitionID]*Partition{},
 		elections: map[string][]*Event{}, groups: map[string]*Group{}, producers: map[string]*producer{},
 		successes: map[action]*Event{}, starts: map[string]*Event{},
 	}
 	for i := range events {
-		h.events[i] = Event{Event: &events[i], position: firstPosition + i}
+		h.events[i] = Event{Event: &events[i], position: i + 1}
 	}
+	h.libraries = sync.OnceValue(h.findLibraries)
 	// Each step uses the results of those before it.
 	h.findBrokers()
 	h.findRequests()
@@ -118,6 +120,8 @@ func build(events []event.Event, firstPosition int) *History {
 	h.findRemnants()
 	h.findTransactions()
 	h.findFences()
+	h.findHits()
+	h.findOutages()
 	h.findStalls()
 	return h
 }
@@ -159,23 +163,6 @@ func (h *History) FirstWrites() map[string]int64 {
 		}
 	}
 	return times
-}
-
-// SinceCreated returns the part of h that follows the deletion of an earlier partition with this name, or h if there was none.
-func (h *History) SinceCreated(id PartitionID) *History {
-	p := h.Partition(id)
-	if p.recreated == nil {
-		return h
-	}
-	lastDeleted := Newest(Before(p.Writes, p.recreated))
-	for _, part := range h.parts[id.Topic] { // the partitions of a topic are created together, so they can share one
-		if first := part.At(0); first.After(lastDeleted) && !first.After(p.recreated) {
-			return part
-		}
-	}
-	part := build(h.raw[p.recreated.position-h.At(0).position:], p.recreated.position)
-	h.parts[id.Topic] = append(h.parts[id.Topic], part)
-	return part
 }
 
 type ordered interface{ Position() int }

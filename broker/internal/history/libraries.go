@@ -64,11 +64,13 @@ func (h *History) Libraries() *Libraries {
 	if h == nil {
 		return new(Libraries)
 	}
-	if h.libraries == nil {
-		h.libraries = new(Libraries)
-		for e := range h.all {
-			h.libraries.Add(e.Event)
-		}
+	return h.libraries()
+}
+
+func (h *History) findLibraries() *Libraries {
+	libraries := new(Libraries)
+	for e := range h.all {
+		libraries.Add(e.Event)
 	}
-	return h.libraries
+	return libraries
 }

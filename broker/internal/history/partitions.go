@@ -45,7 +45,7 @@ type Partition struct {
 }
 
 // Partition returns what happened in a partition. It is never nil.
-func (h *History) Partition(id PartitionID) *Partition { return entry(h.partitions, id) }
+func (h *History) Partition(id PartitionID) *Partition { return entry(h.partitions, id).from(h.first) }
 
 // CoveredEnd returns the offset before which each write has its event.
 func (p *Partition) CoveredEnd() (end int64) {

@@ -58,8 +58,10 @@ type Hit struct {
 	End *Event // of a lasting fault; nil while it lasts, and for other faults
 }
 
-// Hits returns the firings of fault rules.
-func (h *History) Hits() (hits []*Hit) {
+// Hits returns the firings of fault rules. The caller must not change the list.
+func (h *History) Hits() []*Hit { return h.hits }
+
+func (h *History) findHits() {
 	type key struct {
 		rule        string
 		conn        int64
@@ -76,11 +78,10 @@ func (h *History) Hits() (hits []*Hit) {
 			delete(lasting, id)
 			continue
 		}
-		if hits = append(hits, &Hit{Event: e}); e.Lasting {
-			lasting[id] = Newest(hits)
+		if h.hits = append(h.hits, &Hit{Event: e}); e.Lasting {
+			lasting[id] = Newest(h.hits)
 		}
 	}
-	return hits
 }
 
 // An Outage is a time in which a broker was killed, stopped, paused or isolated.
@@ -90,21 +91,22 @@ type Outage struct {
 	Cause *Hit   // nil unless a fault rule has caused it
 }
 
-// Outages returns the outages of all brokers.
-func (h *History) Outages() (outages []*Outage) {
-	lasting := slices.DeleteFunc(h.Hits(), func(hit *Hit) bool { return !hit.Lasting })
+// Outages returns the outages of all brokers. The caller must not change the list.
+func (h *History) Outages() []*Outage { return h.outages }
+
+func (h *History) findOutages() {
+	lasting := slices.DeleteFunc(slices.Clone(h.hits), func(hit *Hit) bool { return !hit.Lasting })
 	open := map[int32]*Outage{}
 	for _, e := range h.brokers.states {
 		switch o := open[e.Node]; {
 		case o == nil && isDown(e):
 			open[e.Node] = &Outage{Event: e, Cause: First(lasting, func(hit *Hit) bool { return hit.hasCaused(e) })}
-			outages = append(outages, open[e.Node])
+			h.outages = append(h.outages, open[e.Node])
 		case o != nil && !isDown(e):
 			o.End = e
 			delete(open, e.Node)
 		}
 	}
-	return outages
 }
 
 // hasCaused reports whether the fault has put a broker into the state of the event down.

@@ -26,6 +26,8 @@ type Transaction struct {
 	Distance int64 // by how much in all partitions; counted from 0 if the earlier offset is not known
 
 	Previous *Transaction // of its id; nil if none is known
+
+	last *Event // the newest of Begin, End and its contents
 }
 
 // EndedByClient reports whether an EndTxn request has ended t, and not a timeout or a newer producer.
@@ -36,12 +38,15 @@ type producer struct {
 	transactions []*Transaction
 	transitions  []*Event
 	fences       []*Fence
-	sendsOffsets bool
+	newestOffset *Event           // that it has sent in a transaction
 	ids          map[int64]*Event // the newest event with each producer id
 }
 
 // SendsOffsets reports whether any transaction of a transactional id contains offsets.
-func (h *History) SendsOffsets(id string) bool { return entry(h.producers, id).sendsOffsets }
+func (h *History) SendsOffsets(id string) bool {
+	newest := entry(h.producers, id).newestOffset
+	return newest != nil && !newest.Before(h.first)
+}
 
 // TransactionalID returns the transactional id of a producer id, or "" if no event has it.
 func (h *History) TransactionalID(producerID int64) (id string) {
@@ -124,11 +129,14 @@ func (h *History) addToTransaction(t *Transaction, e *Event) {
 	case event.Commit:
 		c := find(h.Partition(e.PartitionID()).Commits, e)
 		c.Transaction, t.Offsets = t, append(t.Offsets, c)
-		h.producers[t.ID].sendsOffsets = true
+		h.producers[t.ID].newestOffset = e
 	case event.Refused:
 		t.Rejections = append(t.Rejections, find(h.Rejections, e))
 	case event.Transaction:
 		t.addTransition(e)
+	}
+	if e == t.Begin || e == t.End || isContent(e) {
+		t.last = e
 	}
 }
 
@@ -154,17 +162,24 @@ func (t *Transaction) addTransition(e *Event) {
 // markAdvances sets Advances and Distance in all transactions.
 func (h *History) markAdvances() {
 	for _, g := range h.groups {
-		for _, commits := range g.Commits {
-			position := int64(-1)
-			for _, c := range commits {
-				if t := c.Transaction; t != nil && c.Offset > position {
-					t.Advances = true
-					t.Distance += c.Offset - max(position, 0)
-				}
-				if c.TookEffect() {
-					position = c.Offset
-				}
-			}
+		for id, commits := range g.Commits {
+			recreated := h.Partition(id).recreated // the offsets of a deleted topic are no position in its successor
+			markAdvancesOf(Before(commits, recreated))
+			markAdvancesOf(from(commits, recreated))
+		}
+	}
+}
+
+// markAdvancesOf is markAdvances for the commits of one group in one log.
+func markAdvancesOf(commits []*Commit) {
+	position := int64(-1)
+	for _, c := range commits {
+		if t := c.Transaction; t != nil && c.Offset > position {
+			t.Advances = true
+			t.Distance += c.Offset - max(position, 0)
+		}
+		if c.TookEffect() {
+			position = c.Offset
 		}
 	}
 }
