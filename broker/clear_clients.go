@@ -58,7 +58,7 @@ type groupPosition struct {
 	Streams bool             `json:"streams,omitempty"` // it is the group of a Kafka Streams application
 	Running bool             `json:"running,omitempty"` // that application is not known to be closed
 	Claimed []namedPartition `json:"claimed,omitempty"` // by its connected members; the index can be fetching.AnyIndex
-	Offsets []groupOffset    `json:"offsets,omitempty"`
+	Offsets []groupOffset    `json:"offsets,omitempty"` // only if it has claims
 }
 
 // A groupOffset is the first offset of a partition that a group has not committed or acknowledged.
@@ -67,9 +67,10 @@ type groupOffset struct {
 	Offset int64 `json:"offset"`
 }
 
+// shareGroupsOf returns the share groups that can get a note.
 func shareGroupsOf(groups []groupPosition) (names []string) {
 	for _, g := range groups {
-		if g.Share {
+		if g.Share && len(g.Claimed) > 0 {
 			names = append(names, g.Group)
 		}
 	}
@@ -107,6 +108,9 @@ func (b *Broker) fillGroupPosition(ctx context.Context, g *groupPosition) error 
 		for _, p := range claim.Partitions {
 			g.Claimed = append(g.Claimed, namedPartition(p))
 		}
+	}
+	if len(g.Claimed) == 0 { // it gets no note
+		return nil
 	}
 	if g.Share {
 		g.Offsets, err = b.acknowledgedOffsets(ctx, g.Group)
@@ -168,8 +172,12 @@ func (b *Broker) acknowledgedOffsets(ctx context.Context, group string) (offsets
 func (p *clearPlan) notes() []string {
 	ranges := slices.SortedFunc(maps.Values(p.ranges), func(x, y clearRange) int { return x.compare(y.namedPartition) })
 	behind, open := map[string][]namedPartition{}, map[string][]namedPartition{}
+	ofTopic := map[string][]clearRange{}
+	for _, r := range ranges {
+		ofTopic[r.Topic] = append(ofTopic[r.Topic], r)
+	}
 	for _, g := range p.groups {
-		if unread := g.unreadIn(ranges); len(unread) > 0 {
+		if unread := g.unreadIn(p.claimedBy(g, ofTopic)); len(unread) > 0 {
 			behind[g.Group] = unread
 		}
 	}
@@ -188,15 +196,25 @@ func (p *clearPlan) notes() []string {
 	return append(notesAbout(behind, behindText, "groups are behind"), notesAbout(open, openText, "transactions are open")...)
 }
 
-// unreadIn returns the partitions in which the ranges have records that g has not consumed. Only those that a member claims count,
-// so that a group of an earlier test is not named.
+// claimedBy returns the ranges of the partitions that members of g claim, sorted. ofTopic has all ranges by their topic.
+// Other partitions do not count, so that a group of an earlier test is not named.
+func (p *clearPlan) claimedBy(g groupPosition, ofTopic map[string][]clearRange) (claimed []clearRange) {
+	for _, claim := range slices.Compact(slices.SortedFunc(slices.Values(g.Claimed), namedPartition.compare)) {
+		if r, exists := p.ranges[claim]; exists {
+			claimed = append(claimed, r)
+		} else if claim.Index == fetching.AnyIndex {
+			claimed = append(claimed, ofTopic[claim.Topic]...)
+		}
+	}
+	slices.SortFunc(claimed, func(x, y clearRange) int { return x.compare(y.namedPartition) })
+	return slices.CompactFunc(claimed, func(x, y clearRange) bool { return x.namedPartition == y.namedPartition })
+}
+
+// unreadIn returns the partitions in which the ranges have records that g has not consumed.
 func (g *groupPosition) unreadIn(ranges []clearRange) (unread []namedPartition) {
-	offsets, claimed := map[namedPartition]int64{}, map[namedPartition]bool{}
+	offsets := map[namedPartition]int64{}
 	for _, o := range g.Offsets {
 		offsets[o.namedPartition] = o.Offset
-	}
-	for _, p := range g.Claimed {
-		claimed[p] = true
 	}
 	for _, r := range ranges {
 		offset, hasOffset := offsets[r.namedPartition]
@@ -206,8 +224,7 @@ func (g *groupPosition) unreadIn(ranges []clearRange) (unread []namedPartition) 
 		if !hasOffset && protocol.IsChangelog(r.Topic) { // a stream processor commits nothing there
 			continue
 		}
-		isClaimed := claimed[r.namedPartition] || claimed[namedPartition{r.Topic, fetching.AnyIndex}]
-		if !r.isEmpty() && offset < r.To && isClaimed {
+		if !r.isEmpty() && offset < r.To {
 			unread = append(unread, r.namedPartition)
 		}
 	}

@@ -83,6 +83,9 @@ func (b *Broker) fillClearRange(ctx context.Context, r *clearRange, p *replicati
 			r.Open = append(r.Open, producer.ProducerID)
 		}
 	}
+	if r.isEmpty() { // no group can be behind
+		return nil
+	}
 	r.ShareStarts = map[string]int64{}
 	for _, group := range shareGroups {
 		if start, _, ok := b.shares.Records(delivery.Key{Group: group, Topic: r.TopicID, Partition: r.Index}); ok {

@@ -62,12 +62,12 @@ func (p *clearPlan) keepChangelogs() {
 	applications := slices.DeleteFunc(slices.Clone(p.groups), func(g groupPosition) bool { return !g.Streams })
 	slices.SortFunc(applications, func(x, y groupPosition) int { return len(y.Group) - len(x.Group) })
 	for name, r := range p.ranges {
-		if !protocol.IsChangelog(r.Topic) {
+		if r.isEmpty() || !protocol.IsChangelog(r.Topic) {
 			continue
 		}
 		owner := slices.IndexFunc(applications, func(g groupPosition) bool { return library.IsStreamsTopicOf(g.Group, r.Topic) })
 		if owner >= 0 && applications[owner].Running {
-			p.keepsState = p.keepsState || !r.isEmpty()
+			p.keepsState = true
 			r.To = r.From
 			p.ranges[name] = r
 		}
