@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,6 +28,9 @@ import (
 // extraTime is the timeout of a request that only refines a diagnosis. A paused broker must leave time for the rest.
 const extraTime = time.Second
 
+// listAge is how long one list of the cluster's topics serves further groups.
+const listAge = time.Second
+
 // An Examiner diagnoses groups at one moment: it reads the history of each topic only once. It is not safe for concurrent use.
 type Examiner struct {
 	client  *kgo.Client
@@ -36,7 +40,17 @@ type Examiner struct {
 	readAt  map[string]time.Time             // when they were requested
 	failed  map[string]error                 // by topic: why a broker has not returned the history that it may have
 	readers map[progress.Place][]*readers.Reader
-	members map[string][]account.Member // of the groups that were described
+	members map[string][]account.Member // of the groups that were described, or listed as empty
+	common  func() *commonPast          // computed on first use
+	list    *topicList                  // the newest; nil before the first
+}
+
+// A topicList holds the topics of the cluster at one time.
+type topicList struct {
+	existing kadm.TopicDetails
+	names    []string // sorted, without the brokers' own
+	listedAt time.Time
+	assigned map[string][]string // by group, the topics whose partitions it was ever assigned; nil before formerTopics
 }
 
 // NewExaminer returns an Examiner for the cluster of client. h may be empty.
@@ -45,6 +59,7 @@ func NewExaminer(client *kgo.Client, h *history.History) *Examiner {
 		client: client, admin: kadm.NewClient(client), history: h,
 		fetches: map[string]*logread.FetchHistory{}, readAt: map[string]time.Time{}, readers: map[progress.Place][]*readers.Reader{},
 		members: map[string][]account.Member{}, failed: map[string]error{},
+		common: sync.OnceValue(func() *commonPast { return commonPastOf(h) }),
 	}
 }
 
@@ -54,6 +69,7 @@ type facts struct {
 	progress.Backlog
 	past
 	transactions
+	*topicList
 
 	name     string
 	now      time.Time
@@ -62,8 +78,7 @@ type facts struct {
 	// unfetched is the error of a request for facts that the brokers may have. A rule must then draw no advice from what it lacks.
 	unfetched error
 
-	groups   []string // of the cluster; set only if this one does not exist
-	existing kadm.TopicDetails
+	groups   []string                    // of the cluster; set only if this one does not exist
 	topics   []string                    // the existing topics that are examined, sorted
 	sessions map[string]fetching.Session // by member id; nil unless the broker is oncelog
 
@@ -115,6 +130,7 @@ func (x *Examiner) Group(ctx context.Context, group, topic string) (*Diagnosis, 
 
 // Members returns the part of a group's diagnosis that needs no offsets. Only its Reasons are meaningful.
 func (x *Examiner) Members(ctx context.Context, group string) (*Diagnosis, error) {
+	x.list = nil // a wait needs the newest
 	f, err := x.describe(ctx, group)
 	if err != nil {
 		return nil, err
@@ -125,6 +141,7 @@ func (x *Examiner) Members(ctx context.Context, group string) (*Diagnosis, error
 // Timeout returns the reasons why the group of r was not done in time, which say so if they are incomplete, and
 // whether it is a share group. It does not change r.
 func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons string, isShare bool) {
+	x.list = nil // a wait needs the newest
 	f, err := x.describe(ctx, r.Group)
 	if err != nil {
 		return fmt.Sprintf("the cause is not known: %v", progress.Plain(err)), false
@@ -145,12 +162,15 @@ func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons st
 
 // describe returns the facts about a group's members.
 func (x *Examiner) describe(ctx context.Context, group string) (f *facts, err error) {
-	f = &facts{name: group, past: pastOf(x.history, group), now: time.Now()}
+	f = &facts{name: group, past: pastOf(x.common(), group), now: time.Now()}
 	if f.Group, err = progress.Describe(ctx, x.client, group); err != nil {
 		return nil, err
 	}
-	// A request that names a missing topic would be reported as a client's error.
-	if f.existing, err = x.admin.ListTopicsWithInternal(ctx); err != nil {
+	var named []string
+	for _, m := range f.Members {
+		named = slices.Concat(named, m.Topics, m.Assigned.Topics())
+	}
+	if f.topicList, err = x.listWith(ctx, named); err != nil {
 		return nil, err
 	}
 	ctx, cancel := withExtraTime(ctx)
@@ -163,6 +183,32 @@ func (x *Examiner) describe(ctx context.Context, group string) (f *facts, err er
 	}
 	x.members[group] = f.accountMembers()
 	return f, nil
+}
+
+// listWith returns the topics of the cluster. It uses a recent list again unless that lacks one of names, which may be newer.
+func (x *Examiner) listWith(ctx context.Context, names []string) (*topicList, error) {
+	isMissing := func(name string) bool { return !x.list.existing.Has(name) }
+	if x.list != nil && time.Since(x.list.listedAt) < listAge && !slices.ContainsFunc(names, isMissing) {
+		return x.list, nil
+	}
+	existing, err := x.admin.ListTopicsWithInternal(ctx) // a request that names a missing topic would be reported as a client's error
+	if err != nil {
+		return nil, err
+	}
+	x.list = &topicList{existing: existing, listedAt: time.Now()}
+	x.list.names = slices.DeleteFunc(existing.Names(), func(name string) bool { return existing[name].IsInternal })
+	return x.list, nil
+}
+
+// ListGroups returns the groups of the cluster, with an error if some may be missing. Account then sends no request for an empty one.
+func (x *Examiner) ListGroups(ctx context.Context) (kadm.ListedGroups, error) {
+	listed, err := x.admin.ListGroups(ctx)
+	for name, g := range listed {
+		if g.State == "Empty" {
+			x.members[name] = nil
+		}
+	}
+	return listed, err
 }
 
 // withExtraTime limits ctx to extraTime, but to between a third and half of the time that it has left.
@@ -189,13 +235,13 @@ func (x *Examiner) sessionsOf(ctx context.Context, f *facts) (map[string]fetchin
 }
 
 // topicsOf returns the existing topics in which the group has subscriptions, partitions or offsets, within f.only.
-func (x *Examiner) topicsOf(ctx context.Context, f *facts) ([]string, error) {
-	names := f.subscribed()
+func (x *Examiner) topicsOf(ctx context.Context, f *facts) (names []string, err error) {
+	names = f.subscribed()
 	for _, m := range f.Members {
 		names = append(names, m.Assigned.Topics()...)
 	}
 	if len(names) == 0 {
-		names = x.formerTopics(ctx, f)
+		names = slices.Clone(x.formerTopics(ctx, f))
 	}
 	// An engine commits nothing for its changelogs. A group that does have offsets there reads them like any other topic.
 	names = slices.DeleteFunc(names, protocol.IsChangelog)
@@ -212,33 +258,38 @@ func (x *Examiner) topicsOf(ctx context.Context, f *facts) ([]string, error) {
 		}
 		names = slices.AppendSeq(names, maps.Keys(offsets))
 	}
-	return slices.DeleteFunc(f.topicNames(), func(name string) bool {
-		return !slices.Contains(names, name) || f.only != "" && name != f.only
+	if f.topicList, err = x.listWith(ctx, names); err != nil {
+		return nil, err
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		return !f.existing.Has(name) || f.existing[name].IsInternal || f.only != "" && name != f.only
 	}), nil
 }
 
 // formerTopics returns the topics whose partitions were ever assigned to the group. Nothing else shows what a consumer reads
 // that is between two attempts, and has never committed.
-func (x *Examiner) formerTopics(ctx context.Context, f *facts) (names []string) {
-	x.readFetches(ctx, f.topicNames())
-	for topic, fetches := range x.fetches {
-		if fetches == nil {
+func (x *Examiner) formerTopics(ctx context.Context, f *facts) []string {
+	if f.assigned != nil {
+		return f.assigned[f.name]
+	}
+	x.readFetches(ctx, f.names)
+	f.assigned = map[string][]string{}
+	for _, topic := range f.names {
+		if x.fetches[topic] == nil {
 			continue
 		}
-		for _, p := range fetches.Partitions {
-			if slices.ContainsFunc(p.Assignments, func(e fetching.Entry) bool { return e.Group == f.name }) {
-				names = append(names, topic)
-				break
+		for _, p := range x.fetches[topic].Partitions {
+			for _, a := range p.Assignments {
+				f.assigned[a.Group] = append(f.assigned[a.Group], topic)
 			}
 		}
 	}
-	return names
+	return f.assigned[f.name]
 }
 
-// topicNames returns the sorted names of the cluster's topics, without the brokers' own.
-func (f *facts) topicNames() []string {
-	return slices.DeleteFunc(f.existing.Names(), func(name string) bool { return f.existing[name].IsInternal })
-}
+// topicNames returns the sorted names of the cluster's topics, without the brokers' own. The caller may change the result.
+func (f *facts) topicNames() []string { return slices.Clone(f.names) }
 
 // addOffsets adds the facts about the logs, as r has last seen them.
 func (x *Examiner) addOffsets(ctx context.Context, f *facts, r *progress.Reading) (err error) {
