@@ -75,7 +75,7 @@ func fingerprintsOf(b record.Batch, buffers *record.Buffers) (all []fingerprint,
 type loader func(writes []*write) error
 
 // Check finds the copies, the lost records and the partitions without a majority in q.Topic, or in all topics. It reads records
-// only where the events give a reason.
+// only where the events give a reason, and only in the topics that clients have used since q.Since and the last clear.
 func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	cluster, err := metadataOf(ctx, client)
 	if err != nil {
@@ -102,11 +102,14 @@ func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	outages := findOutages(ctx, client, cluster, h)
 	ctx, cancel := step(ctx, compareTime)
 	defer cancel()
-	load := func(writes []*write) error { return readWrites(ctx, client, cluster.Topics[writes[0].Topic], writes) }
-	a := audit(h, wanted, load)
+	load := func(writes []*write) error {
+		return withinLimit(ctx, func() error { return readWrites(ctx, client, cluster.Topics[writes[0].Topic], writes) })
+	}
+	active := h.ActivitySince(h.SinceClear(q.Since))
+	a := audit(h, func(name string) bool { return wanted(name) && active.HasTopic(name) }, load)
 	a.compareAborted(load)
 	a.outages, a.until = outages, until
-	a.findGapsIn(h.ActivitySince(h.SinceClear(q.Since)), ends, endsErr)
+	a.findGapsIn(active, ends, endsErr)
 	a.findDeletedSuspects(q, cluster.Topics)
 	a.Gaps, a.partial = append(a.Gaps, missing...), len(missing) > 0
 	return a, nil
@@ -127,8 +130,12 @@ func (a *Audit) notes() (notes []string) {
 	if len(a.Gaps) > 0 {
 		notes = append(notes, "Duplicated or lost records may have been missed: "+strings.Join(a.Gaps, "; ")+".")
 	}
+	topics := map[string][]string{} // by the reason
 	for _, topic := range slices.Sorted(maps.Keys(a.Unchecked)) {
-		notes = append(notes, "Not all records of "+topic+" were compared: "+a.Unchecked[topic]+".")
+		topics[a.Unchecked[topic]] = append(topics[a.Unchecked[topic]], topic)
+	}
+	for _, why := range slices.Sorted(maps.Keys(topics)) {
+		notes = append(notes, "Not all records of "+firstNames(topics[why])+" were compared: "+why+".")
 	}
 	return notes
 }
@@ -190,14 +197,28 @@ func audit(h *history.History, wanted func(topic string) bool, load loader) *Aud
 	}
 	topics := slices.AppendSeq(slices.Collect(maps.Keys(a.writes)), maps.Keys(attempts))
 	slices.Sort(topics)
-	for _, topic := range slices.Compact(topics) {
+	topics = slices.Compact(topics)
+	for _, topic := range a.newestFirst(topics) { // if the time does not suffice, the oldest remain unchecked
 		if err := loadSuspects(suspects(h, a.writes[topic], attempts[topic]), load); err != nil {
 			a.Unchecked[topic] = err.Error()
 		}
+	}
+	for _, topic := range topics {
 		a.settle(a.writes[topic], attempts[topic])
 		a.Copies = append(a.Copies, findCopies(h, a.writes[topic], attempts[topic])...)
 	}
 	return a
+}
+
+// newestFirst returns the topics in the order of their last writes, the newest first.
+func (a *Audit) newestFirst(topics []string) []string {
+	lastWrite := func(topic string) int {
+		if w := history.Newest(a.writes[topic]); w != nil {
+			return w.Position()
+		}
+		return 0
+	}
+	return slices.SortedStableFunc(slices.Values(topics), func(x, y string) int { return lastWrite(y) - lastWrite(x) })
 }
 
 // settle finds the fates of the attempts of one topic, and adds them to a.

@@ -40,14 +40,18 @@ func GroupLines(ctx context.Context, client *kgo.Client, events []event.Event, g
 // diagnose returns the diagnoses of groups, and sentences about those that have none.
 func diagnose(ctx context.Context, x *diagnosis.Examiner, groups []string, topic string) (found []*diagnosis.Diagnosis, unknown []string) {
 	for i, group := range groups {
-		if ctx.Err() != nil {
-			rest := protocol.Count(len(groups)-i, "other group")
-			return found, append(unknown, unknownProgress(rest, errors.New("the time limit was reached")))
+		err := withinLimit(ctx, func() error {
+			d, err := x.Group(ctx, group, topic)
+			if err == nil {
+				found = append(found, d)
+			}
+			return err
+		})
+		if rest := groups[i:]; errors.Is(err, errTimeLimit) && len(rest) > 1 {
+			return found, append(unknown, unknownProgress(fmt.Sprintf("%d of the %d groups", len(rest), len(groups)), err))
 		}
-		if d, err := x.Group(ctx, group, topic); err != nil {
+		if err != nil {
 			unknown = append(unknown, unknownProgress("group "+group, err))
-		} else {
-			found = append(found, d)
 		}
 	}
 	return found, unknown
@@ -75,28 +79,51 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, x *diagnosi
 	if aboutProducer := q.TransactionalID != "" || q.ProducerID != nil; aboutProducer && q.Group == "" {
 		return
 	}
+	active := h.ActivitySince(q.Since)
+	for _, d := range s.diagnoseSelected(ctx, client, x, q, active) {
+		if isOfEarlierTest := q.Group == "" && d.HadEndedBy(q.Since) && !active.HasGroup(d.Group); !isOfEarlierTest {
+			s.addGroup(d, q)
+		}
+	}
+	if q.Group == "" && q.Client == "" {
+		s.addOldestOpen(ctx, client, q.Topic, active)
+	}
+}
+
+// diagnoseSelected returns the diagnoses of the groups that q selects, sorted by their names. It adds the others to s.Unknown.
+func (s *Summary) diagnoseSelected(
+	ctx context.Context, client *kgo.Client, x *diagnosis.Examiner, q Query, active *history.Activity,
+) []*diagnosis.Diagnosis {
 	ctx, cancel := step(ctx, statusTime)
 	defer cancel()
-	groups, active := []string{q.Group}, h.ActivitySince(q.Since)
+	groups := []string{q.Group}
 	if q.Group == "" {
-		missing := leaders.Check(ctx, kadm.NewClient(client), leaders.Groups)
-		listed, err := kadm.NewClient(client).ListGroups(ctx)
-		if err = cmp.Or(missing, err); err != nil {
+		var listed kadm.ListedGroups
+		err := withinLimit(ctx, func() (err error) {
+			missing := leaders.Check(ctx, kadm.NewClient(client), leaders.Groups)
+			listed, err = x.ListGroups(ctx)
+			return cmp.Or(missing, err)
+		})
+		if err != nil {
 			s.Unknown = append(s.Unknown, unknownProgress("some groups", err))
 		}
 		groups = currentGroups(listed, active)
 	}
 	found, unknown := diagnose(ctx, x, groups, q.Topic)
 	s.Unknown = append(s.Unknown, unknown...)
-	for _, d := range found {
-		if isOfEarlierTest := q.Group == "" && d.HadEndedBy(q.Since) && !active.HasGroup(d.Group); !isOfEarlierTest {
-			s.addGroup(d, q)
-		}
-	}
-	if q.Group != "" || q.Client != "" {
-		return
-	}
-	text, do, err := OldestOpen(ctx, kadm.NewClient(client), q.Topic, active)
+	slices.SortFunc(found, func(a, b *diagnosis.Diagnosis) int { return cmp.Compare(a.Group, b.Group) })
+	return found
+}
+
+// addOldestOpen adds the line of OldestOpen. It has its own time, which many groups cannot use up.
+func (s *Summary) addOldestOpen(ctx context.Context, client *kgo.Client, topic string, active *history.Activity) {
+	ctx, cancel := step(ctx, answerTime)
+	defer cancel()
+	var text, do string
+	err := withinLimit(ctx, func() (err error) {
+		text, do, err = OldestOpen(ctx, kadm.NewClient(client), topic, active)
+		return err
+	})
 	if err != nil {
 		s.Unknown = append(s.Unknown, unknownProgress("open transactions", err))
 	}

@@ -173,12 +173,16 @@ func howToExplain(id string) string {
 // It returns "" if there is none in a partition of active. With an error, the line is about the transactions that could be checked.
 func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *history.Activity) (text, do string, err error) {
 	topics, err := admin.ListTopics(ctx)
-	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return topic != "" && name != topic })
-	if err != nil || len(topics) == 0 {
+	var written kadm.TopicsSet
+	topics.EachPartition(func(p kadm.PartitionDetail) {
+		if (topic == "" || p.Topic == topic) && active.HasPartition(partitionID(p.Topic, p.Partition)) {
+			written.Add(p.Topic, p.Partition)
+		}
+	})
+	if err != nil || len(written) == 0 {
 		return "", "", err
 	}
-	open, err := OpenTransactions(ctx, admin, topics.TopicsSet())
-	open = slices.DeleteFunc(open, func(t OpenTransaction) bool { return !active.HasPartition(partitionID(t.Topic, t.Partition)) })
+	open, err := OpenTransactions(ctx, admin, written)
 	if len(open) == 0 {
 		return "", "", err
 	}

@@ -81,18 +81,18 @@ func ReadingProblems(
 		return nil, []string{fmt.Sprintf(notKnown, histories.err)}
 	}
 	histories.since = q.Since
-	candidates, unknown := histories.candidates(all, wanted)
-	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.subject.At, a.subject.At) })
 	checking, cancel := step(ctx, answerTime)
 	defer cancel()
+	candidates, unknown := histories.candidatesWithin(checking, all, wanted)
+	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.subject.At, a.subject.At) })
 	for i, c := range candidates {
 		if len(found) >= limit {
 			break
 		}
-		if i-len(found) == maxEmptyRanges {
+		if i-len(found) == maxEmptyRanges || ctx.Err() != nil {
 			return found, append(unknown, "Older ranges that consumers were sent again or have skipped were not checked.")
 		}
-		if err := c.trim(checking, client, topics[c.in.topic]); err != nil {
+		if err := withinLimit(checking, func() error { return c.trim(checking, client, topics[c.in.topic]) }); err != nil {
 			unknown = append(unknown, fmt.Sprintf("The offsets of %s may hold only markers: %v.", c.subject.Place(), err))
 		}
 		if c.First < c.End {
@@ -110,9 +110,20 @@ func (a *Audit) covered(wanted func(*event.Event) bool) func(*event.Event) bool 
 
 // candidates returns the findings of all partitions that satisfy wanted, and sentences about those that may be missing.
 func (h fetchHistories) candidates(all *history.History, wanted func(*event.Event) bool) (found []*candidate, unknown []string) {
+	return h.candidatesWithin(context.Background(), all, wanted)
+}
+
+// candidatesWithin is like candidates. When ctx ends, it returns those that it has, and names the topics that may have more.
+func (h fetchHistories) candidatesWithin(
+	ctx context.Context, all *history.History, wanted func(*event.Event) bool,
+) (found []*candidate, unknown []string) {
 	gaps := map[string][]string{} // topics, by the reason
 	var coverages []*coverage
 	for _, topic := range slices.Sorted(maps.Keys(h.topics)) {
+		if ctx.Err() != nil {
+			gaps[errTimeLimit.Error()] = append(gaps[errTimeLimit.Error()], topic)
+			continue
+		}
 		missing := h.recentGap(topic)
 		for _, partition := range slices.Sorted(maps.Keys(h.topics[topic].Partitions)) {
 			p := h.of(topic, partition, all.SinceCreated(partitionID(topic, partition)))
@@ -129,8 +140,17 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 			gaps[missing] = append(gaps[missing], topic)
 		}
 	}
+	found = append(found, mismatchesOf(ctx, coverages, found, wanted, gaps)...)
+	return slices.DeleteFunc(found, func(c *candidate) bool { return !wanted(&c.subject) }), describeGaps(gaps)
+}
+
+// mismatchesOf compares the coverages with their transactions until ctx ends, and adds the topics that it could not check to gaps.
+// others holds the other findings of all partitions.
+func mismatchesOf(
+	ctx context.Context, coverages []*coverage, others []*candidate, wanted func(*event.Event) bool, gaps map[string][]string,
+) (found []*candidate) {
 	rewinds := map[string][]*readers.Range{} // by group
-	for _, c := range found {
+	for _, c := range others {
 		if c.problem == Redelivered {
 			rewinds[c.reader.Group] = append(rewinds[c.reader.Group], c.After)
 		}
@@ -140,21 +160,25 @@ func (h fetchHistories) candidates(all *history.History, wanted func(*event.Even
 		inputs[c.reader.Group] = append(inputs[c.reader.Group], c)
 	}
 	for _, c := range coverages {
+		if ctx.Err() != nil { // rewinds and inputs may be incomplete too
+			gaps[errTimeLimit.Error()] = append(gaps[errTimeLimit.Error()], c.topic)
+			continue
+		}
 		c.rewinds, c.inputs = rewinds[c.reader.Group], inputs[c.reader.Group]
 		found = append(found, c.mismatches()...)
 		for _, one := range c.unchecked {
 			if why := one.why.text; wanted(&one.subject) {
-				gaps[why] = slices.Compact(append(gaps[why], c.topic))
+				gaps[why] = append(gaps[why], c.topic)
 			}
 		}
 	}
-	return slices.DeleteFunc(found, func(c *candidate) bool { return !wanted(&c.subject) }), describeGaps(gaps)
+	return found
 }
 
 // describeGaps returns a sentence for each reason why the history of some topics is not complete.
 func describeGaps(gaps map[string][]string) (unknown []string) {
 	for _, why := range slices.Sorted(maps.Keys(gaps)) {
-		names := firstNames(gaps[why])
+		names := firstNames(slices.Compact(slices.Sorted(slices.Values(gaps[why]))))
 		unknown = append(unknown, fmt.Sprintf("For some records of %s, it is not known whether they were sent again or skipped: %s.", names, why))
 	}
 	return unknown

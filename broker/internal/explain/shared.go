@@ -3,7 +3,6 @@ package explain
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,9 +16,18 @@ import (
 
 // This file has what a failed test needs on a cluster that earlier tests have used, or that it has left with a broker down.
 
-// currentGroups returns the groups that have members or were active.
+// currentGroups returns the groups that were active, and then the others that have members. If the time does not suffice for all,
+// those of the test are checked.
 func currentGroups(listed kadm.ListedGroups, active *history.Activity) []string {
-	return slices.DeleteFunc(listed.Groups(), func(name string) bool { return listed[name].State == "Empty" && !active.HasGroup(name) })
+	var used, others []string
+	for _, name := range listed.Groups() {
+		if active.HasGroup(name) {
+			used = append(used, name)
+		} else if listed[name].State != "Empty" {
+			others = append(others, name)
+		}
+	}
+	return append(used, others...)
 }
 
 // findGapsIn is like findGaps, but leaves out what concerns only the time before active.

@@ -2,8 +2,32 @@ package explain
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"github.com/oncelog/oncelog/broker/internal/progress"
 )
+
+// patience is how long a piece of work must have waited before its timeout counts as the broker's failure.
+const patience = time.Second
+
+// errTimeLimit is the reason for work that had no time, or too little, because earlier work had used it.
+var errTimeLimit = errors.New("the time limit was reached")
+
+// withinLimit calls work, which must end with ctx, and returns its error. It returns errTimeLimit instead if ctx has ended before
+// the call, or has interrupted it sooner than patience.
+func withinLimit(ctx context.Context, work func() error) error {
+	if ctx.Err() != nil {
+		return errTimeLimit
+	}
+	deadline, isBounded := ctx.Deadline()
+	hadLittleTime := isBounded && time.Until(deadline) < patience
+	err := work()
+	if hadLittleTime && errors.Is(progress.Plain(err), progress.ErrNoResponse) {
+		return errTimeLimit
+	}
+	return err
+}
 
 // step returns the context for one of several steps that query all brokers. It gets a fifth of the remaining time, so that a paused
 // broker leaves time for the other steps, and a longer --timeout helps with a slow one. It gets at least least, or half of the

@@ -1,0 +1,34 @@
+package explain
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+func TestReadersAreNotCheckedAfterTheDeadline(t *testing.T) {
+	h := fetchHistories{topics: map[string]*logread.FetchHistory{"orders": {}}}
+	p := h.topics["orders"].Partition(0)
+	for range 2 {
+		p.Ranges = append(p.Ranges, logread.FetchEntry{Client: "app", End: 1})
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	all, every := history.New(nil), func(*event.Event) bool { return true }
+	if _, unknown := h.candidatesWithin(ctx, all, every); len(unknown) > 0 {
+		t.Errorf("before the deadline: %q", unknown)
+	}
+	cancel()
+	want := []string{"For some records of orders, it is not known whether they were sent again or skipped: the time limit was reached."}
+	if found, unknown := h.candidatesWithin(ctx, all, every); len(found) > 0 || !slices.Equal(unknown, want) {
+		t.Errorf("after the deadline: %v, %q", found, unknown)
+	}
+	gaps, in := map[string][]string{}, h.of("orders", 0, all)
+	mismatchesOf(ctx, []*coverage{{readership: in, reader: in.readers[0]}}, nil, every, gaps)
+	if unknown := describeGaps(gaps); !slices.Equal(unknown, want) {
+		t.Errorf("the transactions after the deadline: %q", unknown)
+	}
+}
