@@ -18,15 +18,18 @@ import (
 // TestChaos runs producers with and without KIP-890 against the transaction coordinator while appends fail or have an
 // unknown outcome, leaders change and markers are lost. Each producer has its own transactional id, so every
 // transaction must end as its producer requested, with all of its markers, and with no marker after the next
-// transaction has started.
+// transaction has started. Responses are lost too, and each producer passes its last epoch.
 func TestChaos(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble(t, nil, func(t *testing.T, w *world) {
 				var producers, chaos sync.WaitGroup
 				stop := make(chan struct{})
+				for i := range chaosProducers {
+					w.put(fmt.Sprint("id", i), nearLastEpoch(int64(i), int16(seed)+int16(i)))
+				}
 				chaos.Go(func() { disturb(w, rand.New(rand.NewPCG(seed, 0)), stop) })
-				for i := range 6 {
+				for i := range chaosProducers {
 					version := int16(4 + i%2)
 					p := &chaosProducer{t: t, w: w, id: fmt.Sprint("id", i), version: version, r: rand.New(rand.NewPCG(seed, uint64(i)+1))}
 					producers.Go(p.run)
@@ -37,13 +40,25 @@ func TestChaos(t *testing.T) {
 				w.markers.release()
 				w.markers.fail(0)
 				time.Sleep(time.Minute)
-				for i := range 6 {
+				for i := range chaosProducers {
 					if s := w.state(fmt.Sprint("id", i)); !s.isFinished() {
 						t.Errorf("id%d is %v", i, s)
 					}
 				}
 			})
 		})
+	}
+}
+
+// chaosProducers is the number of producers in TestChaos. They begin with the producer ids below it.
+const chaosProducers = 6
+
+// nearLastEpoch returns the state of a transactional id whose next producer has that many epochs left.
+func nearLastEpoch(producerID int64, left int16) *Transaction {
+	return &Transaction{
+		State: Empty, ProducerID: producerID, ProducerEpoch: LastEpoch - 1 - left, LastProducerEpoch: NoProducerEpoch,
+		PrevProducerID: NoProducerID, NextProducerID: NoProducerID, Timeout: time.Minute,
+		StartTime: noTime, LastUpdate: time.Now().UnixMilli(),
 	}
 }
 
@@ -93,6 +108,7 @@ type chaosProducer struct {
 	version int16 // of EndTxn
 	r       *rand.Rand
 	p       ProducerIDAndEpoch
+	aborts  int
 }
 
 func (c *chaosProducer) run() {
@@ -109,27 +125,60 @@ func (c *chaosProducer) run() {
 			c.t.Errorf("%s: markers in the next transaction: %v", c.id, late)
 		}
 		commit := c.r.IntN(3) > 0
-		next := noProducer
-		c.retry("end", func() (err error) {
-			next, err = c.w.end(c.id, c.p, commit, c.version)
-			return err
-		})
-		stamp := c.p
-		if c.version >= 5 {
-			c.p = next
-			stamp.Epoch++
-		}
+		stamp := c.finish(commit)
 		// Retry until the next transaction can start.
 		c.retry("add", func() error { return c.add(parts[:1]) })
 		c.check(c.markers()[len(before):], parts, stamp, commit)
-		c.retry("end", func() (err error) {
-			next, err = c.w.end(c.id, c.p, false, c.version)
+		c.finish(false)
+	}
+	if c.p.ID < chaosProducers {
+		c.t.Errorf("%s ends as %v, want a new producer id", c.id, c.p)
+	}
+}
+
+// finish ends the open transaction, and returns the producer id and epoch that its markers must have.
+//
+// With TV1, the aborts take turns. One is plain. After the next, the producer raises its epoch (KIP-360), as Java, librdkafka and
+// Sarama do after a failed batch. For the third it only raises its epoch, as kafka-python does.
+func (c *chaosProducer) finish(commit bool) (stamp ProducerIDAndEpoch) {
+	end := func() (ProducerIDAndEpoch, error) { return c.w.end(c.id, c.p, commit, c.version) }
+	bump := func() (ProducerIDAndEpoch, error) {
+		return c.w.c.InitProducerID(c.t.Context(), InitProducerIDRequest{c.id, time.Minute, c.p.ID, c.p.Epoch, 4})
+	}
+	if !commit {
+		c.aborts++
+	}
+	stamp = c.p
+	switch {
+	case c.version >= 5:
+		c.p = c.repeat("end", end)
+		stamp.Epoch++
+	case commit || c.aborts%3 == 0:
+		c.repeat("end", end)
+	case c.aborts%3 == 1:
+		c.repeat("end", end)
+		c.p = c.repeat("bump", bump)
+	default:
+		c.p = c.repeat("bump", bump)
+		stamp.Epoch++
+	}
+	return stamp
+}
+
+// repeat retries request until it succeeds, and returns its result. Up to two successful responses count as lost, and it fails
+// the test unless the next one is the same.
+func (c *chaosProducer) repeat(what string, request func() (ProducerIDAndEpoch, error)) ProducerIDAndEpoch {
+	results := make([]ProducerIDAndEpoch, 1+c.r.IntN(3))
+	for i := range results {
+		c.retry(what, func() (err error) {
+			results[i], err = request()
 			return err
 		})
-		if c.version >= 5 {
-			c.p = next
+		if results[i] != results[0] {
+			c.t.Errorf("%s: %s by %v gave %v, and its retry %v", c.id, what, c.p, results[0], results[i])
 		}
 	}
+	return results[0]
 }
 
 func (c *chaosProducer) add(parts []Participant) error {
