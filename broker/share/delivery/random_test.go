@@ -15,6 +15,8 @@ type judge struct {
 	locks map[int64]string // the member that holds a record; its change is stored before another member may get it
 	count map[int64]int16  // how often it was delivered, as far as this leader knows
 	done  map[int64]bool   // accepted or given up, and stored
+
+	received map[string][]Batch // by member; it may have lost their locks since
 }
 
 var members = []string{"anna", "bert", "carl"}
@@ -26,7 +28,10 @@ var members = []string{"anna", "bert", "carl"}
 func TestNoRecordIsLost(t *testing.T) {
 	for seed := range uint64(300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			j := judge{newWorld(t), rand.New(rand.NewPCG(seed, 0)), map[int64]string{}, map[int64]int16{}, map[int64]bool{}}
+			j := judge{
+				world: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 0)),
+				locks: map[int64]string{}, count: map[int64]int16{}, done: map[int64]bool{}, received: map[string][]Batch{},
+			}
 			j.holds = true
 			j.limits = Limits{Deliveries: int16(2 + j.IntN(5)), Locks: int64(5 + j.IntN(40)), DeadLetters: seed%2 == 0}
 			for range 400 {
@@ -52,8 +57,10 @@ func (j *judge) step() {
 		j.check(member, j.fetch(member, Demand{
 			Records: int64(1 + j.IntN(12)), Exact: j.IntN(2) == 0, BatchSize: int64(j.IntN(5)), Skip: int64(j.IntN(10)),
 		}))
-	case n < 70:
+	case n < 62:
 		j.acknowledge(member)
+	case n < 70:
+		j.acknowledgeLate(member)
 	case n < 75:
 		j.change(j.p.Release(member, Left, j.limits))
 	case n < 82:
@@ -71,6 +78,7 @@ func (j *judge) step() {
 // check fails the test if a record that member has acquired in got is already locked, complete or Archiving, or if its
 // delivery count did not rise by one. It records the new locks in the model.
 func (j *judge) check(member string, got []Batch) {
+	j.received[member] = append(j.received[member], got...)
 	for _, b := range got {
 		for offset := b.First; offset <= b.Last; offset++ {
 			switch {
@@ -86,20 +94,50 @@ func (j *judge) check(member string, got []Batch) {
 	}
 }
 
-// acknowledge sends random acknowledgements for some of the records that a member holds. It fails the test if a
-// rejected request changes the state.
+// acknowledge sends random acknowledgements for some of the records that a member holds.
 func (j *judge) acknowledge(member string) {
 	var acks []Ack
 	for _, r := range j.p.Ranges() {
 		if r.Member == member && j.IntN(2) == 0 {
 			first := r.First + int64(j.IntN(int(r.Last-r.First+1)))
-			acks = append(acks, Ack{first, r.Last, []int8{int8(j.IntN(5))}})
+			acks = append(acks, j.drawAck(first, r.Last))
 		}
 	}
+	j.send(member, acks)
+}
+
+// acknowledgeLate acknowledges one of the last ranges that a member has received. A client cannot know whether it still holds
+// them: their locks may have expired, the leader may have changed, or an earlier attempt may have taken effect.
+func (j *judge) acknowledgeLate(member string) {
+	if all := j.received[member]; len(all) > 0 {
+		b := all[len(all)-1-j.IntN(min(len(all), 4))]
+		j.send(member, []Ack{j.drawAck(b.First, b.Last)})
+	}
+}
+
+// drawAck returns an acknowledgement with one random type for the range or, as Java sends it, one for each offset.
+func (j *judge) drawAck(first, last int64) Ack {
+	types := make([]int8, 1+int64(j.IntN(2))*(last-first))
+	for i := range types {
+		types[i] = int8(j.IntN(5))
+	}
+	return Ack{first, last, types}
+}
+
+// send applies a member's acknowledgements. It fails the test if a rejected request changes the state, or if an accepted
+// one names a record that is neither complete nor locked for the member.
+func (j *judge) send(member string, acks []Ack) {
 	before := j.p.Ranges()
 	changes, err := j.p.Acknowledge(member, acks, j.limits, j.now.Add(lockTime))
 	if err != nil && (len(changes) > 0 || !slices.Equal(before, j.p.Ranges())) {
 		j.t.Fatalf("a refused request has changed something: %v", err)
+	}
+	for _, a := range acks {
+		for offset := a.First; offset <= a.Last && err == nil; offset++ {
+			if j.locks[offset] != member && !j.done[offset] {
+				j.t.Fatalf("%s may acknowledge offset %d, which is locked for %q", member, offset, j.locks[offset])
+			}
+		}
 	}
 	j.change(changes)
 }
