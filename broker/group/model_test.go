@@ -23,6 +23,8 @@ type modelled struct {
 	joins  []*joining
 	syncs  []*syncing
 	known  []identity // all members that ever got an id; most are gone by now
+
+	omitted map[int32]bool // the generations in which a leader has left a member out of its assignment
 }
 
 type identity struct {
@@ -63,7 +65,7 @@ func (m *modelled) anyone() identity {
 
 func (m *modelled) join(*rapid.T) {
 	req := kmsg.NewPtrJoinGroupRequest()
-	req.Version = int16(rapid.SampledFrom([]int{2, 4, 8, 9}).Draw(m.T, "version"))
+	req.Version = int16(rapid.SampledFrom([]int{1, 2, 4, 5, 7, 8, 9}).Draw(m.T, "version"))
 	req.Group, req.ProtocolType = "g", "consumer"
 	req.SessionTimeoutMillis = int32(rapid.IntRange(1, 20).Draw(m.T, "session")) * 1000
 	req.RebalanceTimeoutMillis = int32(rapid.IntRange(0, 20).Draw(m.T, "rebalance")) * 1000
@@ -76,8 +78,9 @@ func (m *modelled) join(*rapid.T) {
 		req.MemberID, req.InstanceID = who.id, who.instance
 	}
 	lists := [][]string{{"range"}, {"range", "sticky"}, {"sticky", "range"}, {"sticky"}}
+	metadata := subscription(rapid.SampledFrom([]string{"orders", "orders", "payments"}).Draw(m.T, "topic")) // it can change with each join
 	for _, name := range rapid.SampledFrom(lists).Draw(m.T, "protocols") {
-		req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: name, Metadata: subscription("orders")})
+		req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: name, Metadata: metadata})
 	}
 	j := &joining{make(chan kmsg.JoinGroupResponse, 1), req.InstanceID}
 	m.joins = append(m.joins, j)
@@ -91,7 +94,12 @@ func (m *modelled) sync(*rapid.T) {
 	req.InstanceID = who.instance
 	req.Generation = who.generation
 	if who.id == m.g.leader {
+		omitted := m.anyone().id // KafkaJS omits a member that gets no partition
 		for id := range m.g.members {
+			if id == omitted && rapid.Bool().Draw(m.T, "omits a member") {
+				m.omitted[who.generation] = true
+				continue
+			}
 			a := kmsg.NewSyncGroupRequestGroupAssignment()
 			a.MemberID, a.MemberAssignment = id, fmt.Appendf(nil, "%d", who.generation)
 			req.GroupAssignment = append(req.GroupAssignment, a)
@@ -226,7 +234,9 @@ func (m *modelled) collect() {
 	for _, s := range m.syncs {
 		select {
 		case resp := <-s.wait:
-			if got := string(resp.MemberAssignment); resp.ErrorCode == 0 && got != fmt.Sprint(s.generation) {
+			got := string(resp.MemberAssignment)
+			omitted := got == "" && m.omitted[s.generation]
+			if resp.ErrorCode == 0 && got != fmt.Sprint(s.generation) && !omitted {
 				m.Fatalf("generation %d was given assignment %q", s.generation, got)
 			}
 		default:
@@ -242,7 +252,7 @@ func TestAnyOrderOfEvents(t *testing.T) {
 		if err != nil {
 			rt.Fatal(err)
 		}
-		m := &modelled{T: rt, g: newGroup("g", 0), config: config, now: time.UnixMilli(0)}
+		m := &modelled{T: rt, g: newGroup("g", 0), config: config, now: time.UnixMilli(0), omitted: map[int32]bool{}}
 		rt.Repeat(map[string]func(*rapid.T){
 			"join": m.join, "join again": m.join, "sync": m.sync, "sync again": m.sync, "heartbeat": m.heartbeat,
 			"leave": m.leave, "pass": m.pass, "appended": m.appended, "": m.check,

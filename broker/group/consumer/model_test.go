@@ -27,6 +27,8 @@ type modelMember struct {
 	instance *string
 	epoch    int32
 	classic  bool
+	eager    bool // a classic member that gives up all partitions before it joins
+	lost     int  // the responses that it has missed in a row
 	topics   []string
 	uses     map[Partition]bool // partitions that it currently reads
 	told     map[Partition]bool // partitions that it last reported to the group
@@ -57,6 +59,7 @@ func (m *modelled) enter(*rapid.T) {
 		one.instance = new("i-" + one.id)
 	}
 	one.classic = m.w.group.Size() > 0 && rapid.IntRange(0, 3).Draw(m.T, "classic") == 0
+	one.eager = one.classic && rapid.Bool().Draw(m.T, "eager")
 	m.members[one.id] = one
 	m.beat(one)
 }
@@ -71,22 +74,12 @@ func (m *modelled) beat(one *modelMember) {
 		m.rejoin(one)
 		return
 	}
-	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.MemberID = one.id
-	req.MemberEpoch = one.epoch
-	req.InstanceID = one.instance
-	if one.epoch == 0 {
-		req.RebalanceTimeoutMillis, req.SubscribedTopicNames = 60_000, append([]string{}, one.topics...)
-	}
-	if one.epoch == 0 || !maps.Equal(one.told, one.uses) || rapid.Bool().Draw(m.T, "names its partitions") {
-		one.told = maps.Clone(one.uses)
-		req.Topics = wirePartitions(slices.Collect(maps.Keys(one.uses)))
-	}
-	resp, err := m.w.heartbeat(req)
+	resp, err := m.w.heartbeat(m.request(one))
 	if err != nil {
-		m.Fatalf("heartbeat of %s at epoch %d: %v", one.id, one.epoch, err)
+		m.recoverFrom(err, one)
+		return
 	}
-	one.epoch = resp.MemberEpoch
+	one.epoch, one.lost = resp.MemberEpoch, 0
 	if resp.Assignment != nil {
 		one.wants = map[Partition]bool{}
 		for _, t := range resp.Assignment.Topics {
@@ -109,6 +102,9 @@ func (m *modelled) rejoin(one *modelMember) {
 			}
 			return
 		}
+	}
+	if one.eager {
+		one.uses, one.wants = map[Partition]bool{}, nil
 	}
 	req := m.w.joinRequest(one.id, one.instance, one.topics, slices.Collect(maps.Keys(one.uses)))
 	out, resp, err := m.w.group.Join(req, one.epoch == 0, Client{ID: "old"}, m.w.env())
@@ -158,7 +154,7 @@ func (m *modelled) stop(*rapid.T) {
 
 func (m *modelled) subscribe(*rapid.T) {
 	one := m.anyone()
-	if one.classic || one.away || one.epoch <= 0 {
+	if one.classic || one.away || one.epoch <= 0 || one.lost > 0 {
 		return
 	}
 	one.topics = m.subscription()
@@ -207,19 +203,24 @@ func (m *modelled) depart(*rapid.T) {
 		return
 	}
 	if !one.away {
-		one.away = true
-		one.uses = map[Partition]bool{}
-		one.wants = nil
-		req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-		req.MemberID = one.id
-		req.MemberEpoch = leaveStaticEpoch
-		req.InstanceID = one.instance
-		if _, err := m.w.heartbeat(req); err != nil {
-			m.Fatal(err)
-		}
+		m.goAway(one)
 		return
 	}
 	m.comeBack(one)
+}
+
+// goAway makes a static member leave temporarily.
+func (m *modelled) goAway(one *modelMember) {
+	one.away = true
+	one.uses = map[Partition]bool{}
+	one.wants = nil
+	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	req.MemberID = one.id
+	req.MemberEpoch = leaveStaticEpoch
+	req.InstanceID = one.instance
+	if _, err := m.w.heartbeat(req); err != nil {
+		m.Fatal(err)
+	}
 }
 
 // comeBack makes a static member rejoin under a new member id.
@@ -228,7 +229,7 @@ func (m *modelled) comeBack(one *modelMember) {
 	m.made++
 	one.id = one.id[:1] + time.Duration(m.made).String()
 	one.away = false
-	one.epoch = 0
+	one.epoch, one.lost = 0, 0
 	m.members[one.id] = one
 	m.beat(one)
 }
@@ -250,6 +251,9 @@ func (m *modelled) check(*rapid.T) {
 	reads := map[Partition]string{}
 	for _, one := range m.members {
 		for p := range one.uses {
+			if m.isOutdated(one, p) {
+				continue
+			}
 			if other, ok := reads[p]; ok {
 				m.Fatalf("%s and %s read from %v at the same time", one.id, other, p)
 			}
@@ -296,9 +300,10 @@ func (m *modelled) finish() {
 	for range 12 {
 		m.w.now = m.w.now.Add(5 * time.Second)
 		for _, id := range slices.Sorted(maps.Keys(m.members)) {
-			m.members[id].settle()
-			m.beat(m.members[id])
-			m.members[id].settle()
+			one := m.members[id] // a static member can get a new id
+			one.settle()
+			m.beat(one)
+			one.settle()
 		}
 		m.check(m.T)
 	}
@@ -341,7 +346,7 @@ func TestGroupModel(t *testing.T) {
 		m := &modelled{T: t, w: w, members: map[string]*modelMember{}, epochs: map[string]int32{}}
 		t.Repeat(map[string]func(*rapid.T){
 			"enter": m.enter, "heartbeat": m.heartbeat, "settle": m.settle, "stop": m.stop, "subscribe": m.subscribe,
-			"leave": m.leave, "depart": m.depart, "pass": m.pass, "grow": m.grow, "": m.check,
+			"leave": m.leave, "depart": m.depart, "pass": m.pass, "grow": m.grow, "lose": m.loseResponse, "": m.check,
 		})
 		m.finish()
 	})
