@@ -162,7 +162,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	}
 	b.metrics = newMetrics(b)
 	b.topics = newTopics(b, s)
-	if b.authorizer != nil && !b.authorizer.HasSuperUsers() {
+	if b.authorizer.DeniesByDefault() && !b.authorizer.HasSuperUsers() {
 		b.logger.Warn("authorizer.class.name is set without super.users: only users whom an ACL already allows it can grant permissions")
 	}
 	b.member = membership.New(membership.Config{
@@ -272,13 +272,30 @@ func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
 	for i, l := range opened {
 		b.server.Serve(l, b.endpoints.At(i))
 		b.logger.Info("listening", "listener", b.plan.Listen[i].Name, "address", l.Addr().String())
-		if ip := net.ParseIP(hostport.Host(l.Addr())); ip != nil && !ip.IsLoopback() && !b.endpoints.At(i).Identifies() && b.authorizer == nil {
-			b.logger.Warn("the listener is open to the network without authentication: every client that reaches it can read, "+
-				"write and delete. To require a login, set the protocol of the listener to SASL_SSL (listener.security.protocol.map)",
-				"listener", b.plan.Listen[i].Name, "address", l.Addr().String())
-		}
+		b.warnIfOpen(b.plan.Listen[i].Name, b.endpoints.At(i), l.Addr())
 	}
 	return nil
+}
+
+// warnIfOpen logs a warning if a listener for clients, bound to at, lets other machines use the broker without a login.
+// An authorizer prevents that only if it denies the anonymous user what no ACL allows.
+func (b *Broker) warnIfOpen(name string, e *server.Endpoint, at net.Addr) {
+	if ip := net.ParseIP(hostport.Host(at)); ip == nil || ip.IsLoopback() || e.Identifies() {
+		return
+	}
+	var despite string
+	switch {
+	case b.authorizer == nil:
+	case b.authorizer.IsSuperUser(protocol.Anonymous):
+		despite = ", because super.users includes " + protocol.Anonymous
+	case !b.authorizer.DeniesByDefault():
+		despite = " everything that has no ACL, because allow.everyone.if.no.acl.found is true"
+	default:
+		return
+	}
+	b.logger.Warn("the listener is open to the network without authentication: every client that reaches it can read, write and delete"+
+		despite+". To require a login, set the protocol of the listener to SASL_SSL (listener.security.protocol.map)",
+		"listener", name, "address", at.String())
 }
 
 // disconnectWhenDisplaced disconnects all clients once another cluster claims this broker's

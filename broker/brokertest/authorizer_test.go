@@ -380,6 +380,55 @@ func TestOpenListenersAreWarnedOf(t *testing.T) {
 	}
 }
 
+// A broker with an authorizer warns of a listener exactly if a client without a login can administer it from the network. It says
+// that only ACLs can grant permissions only if that client cannot grant any.
+func TestWarningsAgreeWithWhatAnAnonymousClientCanDo(t *testing.T) {
+	for _, host := range []string{"0.0.0.0", "127.0.0.1"} {
+		for _, allowEveryone := range []string{"false", "true"} {
+			for _, superUsers := range []string{"", "User:ops", "User:ANONYMOUS", "User:ops; User:ANONYMOUS"} {
+				settings := map[string]string{
+					"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": superUsers,
+					"listeners": "PLAINTEXT://" + host + ":9092", "allow.everyone.if.no.acl.found": allowEveryone,
+				}
+				synctest.Test(t, func(t *testing.T) {
+					log := new(journal)
+					server := brokertest.Start(t, brokertest.Options{Logger: log.logger(), Properties: settings})
+					logged := log.take()
+					canGrant := grantsPermission(t, server)
+					if strings.Contains(logged, "open to the network") != (canGrant && host == "0.0.0.0") ||
+						strings.Contains(logged, "only users whom an ACL already allows") != (!canGrant && superUsers == "") {
+						t.Errorf("%v: a client without a login can grant permissions: %t, and the log has %q", settings, canGrant, logged)
+					}
+				})
+			}
+		}
+	}
+}
+
+// grantsPermission reports whether the broker lets a client without a login create an ACL.
+func grantsPermission(t *testing.T, server *brokertest.Server) bool {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(server.Address()), kgo.Dialer(server.Dial))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	request := kmsg.NewPtrCreateACLsRequest()
+	request.Creations = []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "orders", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:bob", Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
+	}}
+	response, err := request.RequestWith(t.Context(), client)
+	if err != nil {
+		t.Fatal(err)
+	}
+	code := response.Results[0].ErrorCode
+	if code != 0 && code != kerr.ClusterAuthorizationFailed.Code {
+		t.Fatal(kerr.ErrorForCode(code))
+	}
+	return code == 0
+}
+
 // A misspelled security protocol or inter-broker listener name makes the broker fail to start, so that the listener is
 // not left unprotected. Source: AbstractKafkaConfig.
 func TestMisspelledProtocolsStopTheStart(t *testing.T) {
