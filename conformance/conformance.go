@@ -39,7 +39,8 @@ import (
 	"strings"
 )
 
-// Version is the version of the suite. It increases whenever a case changes.
+// Version is the value of Report.Suite. It stays the same when cases are added or changed; Report.Program shows which
+// release's cases have made a report.
 const Version = "0.1"
 
 // Level specifies how strictly a case's rule is required.

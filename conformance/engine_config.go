@@ -38,6 +38,9 @@ type Config struct {
 	Progress    io.Writer         // receives the header, a line per case and the summary; may be nil
 	Status      io.Writer         // a terminal, on which one status line is updated in place; may be nil
 
+	// Program is the name and the version of the program that runs the cases, such as "oncelog 0.2.0". Reports show it.
+	Program string
+
 	// Baseline is an earlier report, or nil. The differences that it contains are expected. Any other difference in a
 	// case that it has checked fails, whatever the case's level.
 	Baseline *Report

@@ -109,6 +109,7 @@ func (r Result) flaky() bool { return r.Differed > 0 && r.Differed < r.Runs }
 type Report struct {
 	Schema  int       `json:"schema"`
 	Suite   string    `json:"suite"`
+	Program string    `json:"program,omitempty"` // see Config.Program
 	Run     string    `json:"run"`
 	Seed    uint64    `json:"seed,omitempty"` // of the order of the cases
 	Started time.Time `json:"started"`
@@ -217,11 +218,16 @@ func writeJSON(w io.Writer, value any) error {
 }
 
 func (r Report) head() string {
+	target := fmt.Sprintf("speaks Kafka %s (from ApiVersions), brokers: %d, cluster id %s",
+		strings.TrimPrefix(r.Target.Speaks, "v"), r.Target.Brokers, r.Target.ClusterID)
 	if r.Target.Speaks == "" {
-		return fmt.Sprintf("target  the schema registry at %s\nsuite   %s, run %s\n", strings.Join(r.Target.Addresses, ", "), r.Suite, r.Run)
+		target = "the schema registry at " + strings.Join(r.Target.Addresses, ", ")
 	}
-	return fmt.Sprintf("target  speaks Kafka %s (from ApiVersions), brokers: %d, cluster id %s\nsuite   %s, run %s\n",
-		strings.TrimPrefix(r.Target.Speaks, "v"), r.Target.Brokers, r.Target.ClusterID, r.Suite, r.Run)
+	suite := fmt.Sprintf("%s, run %s", r.Suite, r.Run)
+	if r.Program != "" {
+		suite += ", by " + r.Program
+	}
+	return fmt.Sprintf("target  %s\nsuite   %s\n", target, suite)
 }
 
 // Text formats the result for a terminal. A case that passed takes one line; for one with failed checks, these follow,

@@ -111,7 +111,7 @@ func Run(ctx context.Context, config Config) (Report, error) {
 // report returns a Report for this run with a zero Result for each case.
 func (s *suite) report() Report {
 	return Report{
-		Schema: SchemaVersion, Suite: Version, Run: s.run, Seed: s.config.Seed, Started: time.Now().UTC(),
+		Schema: SchemaVersion, Suite: Version, Program: s.config.Program, Run: s.run, Seed: s.config.Seed, Started: time.Now().UTC(),
 		Target: s.cluster.Load().target(s.config.Brokers), Results: make([]Result, len(s.cases)),
 	}
 }

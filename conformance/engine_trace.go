@@ -21,11 +21,12 @@ const (
 // A caseRecord is the content of caseFile.
 type caseRecord struct {
 	Result
-	Suite  string `json:"suite"`
-	Run    string `json:"run"`
-	Seed   uint64 `json:"seed"`
-	Target Target `json:"target"`
-	Rerun  string `json:"rerun"`
+	Suite   string `json:"suite"`
+	Program string `json:"program,omitempty"`
+	Run     string `json:"run"`
+	Seed    uint64 `json:"seed"`
+	Target  Target `json:"target"`
+	Rerun   string `json:"rerun"`
 }
 
 // writeTrace writes a directory for debugging a case with failed checks, with the recorded traffic, an HTML timeline
@@ -37,7 +38,7 @@ func (s *suite) writeTrace(r *Result, recorder *wire.Recorder) error {
 	}
 	r.Trace = dir
 	k := caseRecord{
-		Result: *r, Suite: Version, Run: s.run, Seed: s.config.Seed,
+		Result: *r, Suite: Version, Program: s.config.Program, Run: s.run, Seed: s.config.Seed,
 		Target: s.cluster.Load().target(s.config.Brokers), Rerun: r.Rerun(s.config.Brokers),
 	}
 	facts := []wire.Fact{

@@ -28,7 +28,15 @@ type Suite struct {
 	Skipped   int     `xml:"skipped,attr"`
 	Time      Seconds `xml:"time,attr"`
 	Timestamp string  `xml:"timestamp,attr"`
-	Cases     []Case  `xml:"testcase"`
+
+	Property *Property `xml:"properties>property"` // may be nil
+	Cases    []Case    `xml:"testcase"`
+}
+
+// A Property is a fact about the run of a suite.
+type Property struct {
+	Name  string `xml:"name,attr"`
+	Value string `xml:"value,attr"`
 }
 
 // A Case is one test. It has passed if it was neither skipped nor failed.

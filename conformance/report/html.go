@@ -18,8 +18,8 @@ var style string
 // HTML writes a report as one self-contained HTML page.
 func HTML(w io.Writer, r conformance.Report) error {
 	p := page.New(w, "Conformance of "+strings.Join(r.Target.Addresses, ","), style)
-	p.Put("<p>%s<br>"+`<span class="soft">suite %s · run %s · %s · %s s</span></p>`+"\n",
-		targetLine(r), r.Suite, r.Run, r.Started.Format("2006-01-02 15:04 MST"), fmt.Sprintf("%.1f", r.Seconds))
+	p.Put("<p>%s<br>"+`<span class="soft">suite %s · run %s%s · %s · %s s</span></p>`+"\n",
+		targetLine(r), r.Suite, r.Run, madeBy(r), r.Started.Format("2006-01-02 15:04 MST"), fmt.Sprintf("%.1f", r.Seconds))
 	htmlCounts(p, r)
 	for line := range strings.Lines(r.LeftOut()) {
 		p.Put("<p>%s</p>\n", strings.TrimSpace(line))

@@ -15,6 +15,9 @@ func JUnit(w io.Writer, r conformance.Report) error {
 	root := junit.Suites{Name: "conformance", Time: junit.Seconds(r.Seconds)}
 	for _, area := range areas(r.Results) {
 		suite := junit.Suite{Name: area.name, Timestamp: r.Started.Format(junit.Timestamp)}
+		if r.Program != "" {
+			suite.Property = &junit.Property{Name: "program", Value: r.Program}
+		}
 		for _, one := range area.results {
 			suite.Cases = append(suite.Cases, junitCase(one, r.Target.Addresses))
 			suite.Time += junit.Seconds(one.Seconds)

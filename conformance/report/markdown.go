@@ -11,9 +11,9 @@ import (
 // Markdown writes a report as a Markdown page: a summary by area, the differences, and then a table of all cases.
 func Markdown(w io.Writer, r conformance.Report) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Conformance of %s\n\n%s. Suite %s, run %s, %s.\n\n**%s**\n",
+	fmt.Fprintf(&b, "# Conformance of %s\n\n%s. Suite %s, run %s%s, %s.\n\n**%s**\n",
 		escapeMarkdown(strings.Join(r.Target.Addresses, ",")), escapeMarkdown(targetLine(r)), r.Suite, r.Run,
-		r.Started.Format("2006-01-02 15:04 MST"), escapeMarkdown(r.Summary()))
+		escapeMarkdown(madeBy(r)), r.Started.Format("2006-01-02 15:04 MST"), escapeMarkdown(r.Summary()))
 	for line := range strings.Lines(r.LeftOut()) {
 		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(strings.TrimSpace(line)))
 	}

@@ -98,3 +98,11 @@ func targetLine(r conformance.Report) string {
 	}
 	return line
 }
+
+// madeBy returns the words that follow the id of a run and name its program, or "" if the report does not have them.
+func madeBy(r conformance.Report) string {
+	if r.Program == "" {
+		return ""
+	}
+	return " by " + r.Program
+}

@@ -28,6 +28,7 @@ func sample() conformance.Report {
 		Schema: conformance.SchemaVersion, Suite: "0.1", Run: "0a0b0c0d", Started: time.Date(2026, 11, 3, 4, 5, 6, 0, time.UTC), Seconds: 1.5,
 		Target: conformance.Target{Addresses: []string{"127.0.0.1:9092"}, ClusterID: hostile, Brokers: 1, Speaks: "v4.1", Features: map[string]int16{"transaction.version": 2}},
 	}
+	r.Program = "oncelog 0.2.0 " + hostile
 	for i, v := range []conformance.Verdict{conformance.Pass, conformance.Fail, conformance.Skip, conformance.Note, conformance.ExpectedFail, conformance.UnexpectedPass} {
 		one := conformance.Result{ID: []string{"a/b/1", "a/b/2", "c/d/1", "c/d/2", "c/d/3", "c/d/4"}[i], Title: "a rule <of> Kafka", Requirement: "KIP-98 & more", Level: conformance.Must, Verdict: v, Seconds: 0.25, Runs: 2}
 		switch v {
@@ -60,7 +61,7 @@ func TestJSONReadsBack(t *testing.T) {
 	if again, err := Read(strings.NewReader(saved)); err != nil || !reflect.DeepEqual(again, back) {
 		t.Errorf("saved by an editor it reads back as %+v, %v", again, err)
 	}
-	if _, err := Read(strings.NewReader(strings.Replace(written, `"seed": 7`, `"seed": "7"`, 1))); err == nil || !strings.Contains(err.Error(), "line 5: seed is text, want a number") {
+	if _, err := Read(strings.NewReader(strings.Replace(written, `"seed": 7`, `"seed": "7"`, 1))); err == nil || !strings.Contains(err.Error(), "line 6: seed is text, want a number") {
 		t.Errorf("a wrong field: %v, want its line", err)
 	}
 	for name, text := range map[string]string{"another version": `{"schema": 2}`, "no report": `[]`, "nothing": ``} {

@@ -191,7 +191,7 @@ func runSuite(ctx context.Context, a *cli.App, f suiteFlags) error {
 	if a.Format != "json" {
 		config.Progress = a.Out
 	}
-	config.Status = terminal(a)
+	config.Status, config.Program = terminal(a), cli.Program()
 	if err := suiteAccess(a, &config); err != nil {
 		return err
 	}

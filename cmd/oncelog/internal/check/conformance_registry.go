@@ -34,6 +34,7 @@ func runRegistrySuite(ctx context.Context, a *cli.App, f suiteFlags) error {
 		}
 		return suiteError(ctx, a, err)
 	}
+	r.Program = cli.Program()
 	if a.Format == "json" {
 		err = errors.Join(err, r.WriteJSON(a.Out))
 	} else {

@@ -28,13 +28,17 @@ var untagged = lazy.Regexp(`[0-9]{14}-[0-9a-f]{12}`)
 // KafkaRelease is the first Kafka release that supports all request versions that this broker supports.
 const KafkaRelease = "4.4"
 
+// Program returns the program's name and version, with its commit if that is known.
+func Program() string {
+	if Revision == "" {
+		return "oncelog " + Version
+	}
+	return "oncelog " + Version + " (" + Revision + ")"
+}
+
 // VersionLine returns the line that oncelog version prints.
 func VersionLine() string {
-	built := Version
-	if Revision != "" {
-		built += " (" + Revision + ")"
-	}
-	return fmt.Sprintf("oncelog %s, speaking Kafka %s, %s %s/%s", built, KafkaRelease, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return fmt.Sprintf("%s, speaking Kafka %s, %s %s/%s", Program(), KafkaRelease, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 // Title returns the program's name and version for banners, or "oncelog devel" for an untagged build.
