@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 )
 
 // Only the leader of a partition knows which replicas are in sync; other oncelog brokers list the replicas that they
@@ -30,8 +32,8 @@ func fetchBrokerViews(ctx context.Context, client *kgo.Client, brokers []int32) 
 	views := brokerViews{}
 	for _, id := range brokers {
 		requests.Go(func() {
-			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.Broker(int(id)))
-			if err != nil {
+			resp, err := clients.Metadata(ctx, client.Broker(int(id)), kmsg.NewPtrMetadataRequest())
+			if err != nil || slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != 0 }) {
 				return // status lists the brokers that did not respond
 			}
 			view := map[partitionName]kmsg.MetadataResponseTopicPartition{}

@@ -38,7 +38,10 @@ func clusterRemove(a *cli.App) *cobra.Command {
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			r := removal{app: a, client: client, admin: kadm.NewClient(client), id: int32(id)}
-			return r.run(ctx, drain)
+			if err = r.run(ctx, drain); errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
+				return cli.Failed(cli.ExitUnreachable, "%w\n  --drain-timeout (%v) has passed; repeat the command to wait longer", err, timeout)
+			}
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&drain, "drain", false, "first move its replicas to the other brokers")
@@ -166,6 +169,9 @@ func (r removal) metadata(ctx context.Context) (meta kadm.Metadata, err error) {
 		return meta, err
 	}
 	resp := response.(*kmsg.MetadataResponse)
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return meta, fmt.Errorf("list the replicas: %w", err)
+	}
 	meta.Controller, meta.Topics = resp.ControllerID, kadm.TopicDetails{}
 	for _, b := range resp.Brokers {
 		meta.Brokers = append(meta.Brokers, kadm.BrokerDetail{NodeID: b.NodeID})
@@ -287,8 +293,8 @@ func (r removal) move(ctx context.Context, moves kadm.AlterPartitionAssignmentsR
 		if !sleep.For(ctx, movePollInterval) {
 			return fmt.Errorf("%d of %d replicas of broker %d are not moved yet; the moves continue, see kafka-reassign-partitions --list: %w", left, held, r.id, ctx.Err())
 		}
-		var err error
-		if moves, left, err = r.plan(ctx, true); err != nil {
+		err := r.app.Retry(ctx, func() (err error) { moves, left, err = r.plan(ctx, true); return err }) // the controller may restart
+		if err != nil {
 			return fmt.Errorf("moving the replicas of broker %d: %w", r.id, err)
 		}
 	}

@@ -21,7 +21,10 @@ func (r removal) leave(ctx context.Context) error {
 	if err := r.app.Retry(ctx, func() (err error) { cluster, err = r.describeCluster(ctx); return err }); err != nil {
 		return err
 	}
-	losesVote := isOncelog(ctx, r.client) // a controller of Kafka keeps its vote
+	var losesVote bool // a controller of Kafka keeps its vote
+	if err := r.app.Retry(ctx, func() (err error) { losesVote, err = isOncelog(ctx, r.client); return err }); err != nil {
+		return err
+	}
 	if losesVote {
 		if err := r.awaitMajorityWithout(ctx); err != nil {
 			return err

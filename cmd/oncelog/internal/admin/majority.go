@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -22,13 +23,22 @@ const twoReplicasNote = `  Unlike in Kafka, a partition with two replicas stops 
 `
 
 // isOncelog reports whether broker responds as the oncelog program does, with the list of its pages.
-func isOncelog(ctx context.Context, broker kmsg.Requestor) bool {
+func isOncelog(ctx context.Context, broker kmsg.Requestor) (bool, error) {
 	response, err := pages.Request().RequestWith(ctx, broker)
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
 	if err != nil {
-		return false
+		return false, fmt.Errorf("find out whether the broker is oncelog: %w", err)
 	}
 	_, listed, err := pages.OfBroker.Read(response)
-	return listed && err == nil
+	return listed && err == nil, nil
+}
+
+// isKnownOncelog is like isOncelog, but reports false after an error. It is for warnings that a command can do without.
+func isKnownOncelog(ctx context.Context, broker kmsg.Requestor) bool {
+	is, err := isOncelog(ctx, broker)
+	return is && err == nil
 }
 
 // twoReplicasWarning returns the warning for the created topics that have two replicas, or "" if none is needed.
@@ -39,7 +49,7 @@ func twoReplicasWarning(ctx context.Context, client *kgo.Client, created kadm.Cr
 			names = append(names, t.Topic)
 		}
 	}
-	if len(names) == 0 || !isOncelog(ctx, client) {
+	if len(names) == 0 || !isKnownOncelog(ctx, client) {
 		return ""
 	}
 	return fmt.Sprintf("warning: %s will not survive the failure of a broker\n%s", strings.Join(names, ", "), twoReplicasNote)
@@ -60,7 +70,7 @@ func brokersInSync(meta kadm.Metadata) map[int32]bool {
 // A broker that did not respond counts as down unless it is in inSync: then only this command cannot reach it.
 func (s *ClusterStatus) addMajorities(ctx context.Context, client *kgo.Client, meta kadm.Metadata, inSync map[int32]bool) {
 	responding := slices.DeleteFunc(meta.Brokers.NodeIDs(), func(id int32) bool { return slices.Contains(s.Silent, id) })
-	if len(responding) == 0 || !isOncelog(ctx, client.Broker(int(responding[0]))) {
+	if len(responding) == 0 || !isKnownOncelog(ctx, client.Broker(int(responding[0]))) {
 		return
 	}
 	for _, t := range meta.Topics.Sorted() {

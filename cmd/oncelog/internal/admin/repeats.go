@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
@@ -43,7 +45,7 @@ func createTopics(
 		}
 		now, exists := currentTopics(ctx, client, []string{name})[name]
 		hasSize := (partitions < 0 || now.NumPartitions == partitions) && (replicas < 0 || now.ReplicationFactor == replicas)
-		if exists && hasSize && hasConfigs(ctx, a.AdminOf(client), name, configs) {
+		if exists && now.Err == nil && hasSize && hasConfigs(ctx, a.AdminOf(client), name, configs) {
 			results[name] = now
 		}
 	}
@@ -80,7 +82,7 @@ func deleteTopics(ctx context.Context, a *cli.App, client *kgo.Client, names []s
 	sent := a.Requests.Watch(kmsg.DeleteTopics)
 	results, err := a.AdminOf(client).DeleteTopics(ctx, names...)
 	for name, result := range results {
-		if _, existed := before[name]; existed && sent() > 1 && errors.Is(result.Err, kerr.UnknownTopicOrPartition) {
+		if was, existed := before[name]; existed && was.Err == nil && sent() > 1 && errors.Is(result.Err, kerr.UnknownTopicOrPartition) {
 			results[name] = kadm.DeleteTopicResponse{Topic: name}
 		}
 	}
@@ -111,7 +113,8 @@ func addPartitions(ctx context.Context, a *cli.App, client *kgo.Client, name str
 var errNoResult = errors.New("the broker's response does not include it")
 
 // currentTopics returns the ids and sizes of those named topics that exist, or of all topics if names is nil. It asks the
-// controller, because other brokers may lack the newest changes. It returns nil if that fails.
+// controller, because other brokers may lack the newest changes. It returns nil if that fails. A topic that may
+// exist, but could not be read, has an Err.
 func currentTopics(ctx context.Context, client *kgo.Client, names []string) kadm.CreateTopicResponses {
 	cluster, err := kadm.NewClient(client).BrokerMetadata(ctx)
 	if err != nil || cluster.Controller < 0 {
@@ -121,13 +124,17 @@ func currentTopics(ctx context.Context, client *kgo.Client, names []string) kadm
 	for _, name := range names {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	resp, err := req.RequestWith(ctx, client.Broker(int(cluster.Controller)))
+	resp, err := clients.Metadata(ctx, client.Broker(int(cluster.Controller)), req)
 	if err != nil {
 		return nil
 	}
 	topics := kadm.CreateTopicResponses{}
 	for _, t := range resp.Topics {
-		if t.Topic != nil && len(t.Partitions) > 0 {
+		switch err := kerr.ErrorForCode(t.ErrorCode); {
+		case t.Topic == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
+		case len(t.Partitions) == 0:
+			topics[*t.Topic] = kadm.CreateTopicResponse{Topic: *t.Topic, Err: cmp.Or(err, errNoResult)}
+		default:
 			topics[*t.Topic] = kadm.CreateTopicResponse{
 				Topic: *t.Topic, ID: t.TopicID, NumPartitions: int32(len(t.Partitions)), ReplicationFactor: int16(len(t.Partitions[0].Replicas)),
 			}

@@ -46,6 +46,9 @@ func topicList(a *cli.App) *cobra.Command {
 			}
 			found := cli.NewListing("TOPIC", "PARTITIONS", "REPLICAS", "TOPIC ID")
 			for _, t := range topics.Sorted() {
+				if t.Err != nil {
+					return fmt.Errorf("topic %s: %w", t.Topic, t.Err)
+				}
 				row := topicRow{t.Topic, cli.TopicIDText(t.ID), len(t.Partitions), t.Partitions.NumReplicas(), t.IsInternal}
 				found.Add(row, row.Topic, row.Partitions, row.Replicas, row.ID)
 			}

@@ -32,9 +32,10 @@ func abortByFence(ctx context.Context, a *cli.App, client *kgo.Client, before ka
 		return errCommitted(before.TxnID)
 	case after.State == txn.CompleteAbort.String():
 		return printEnded(a, after)
-	case after.State == txn.Ongoing.String() || isOncelog(ctx, client):
-		return cli.Failed(cli.ExitFailed, "the transaction of %s ended before this command could abort it, so it may be committed; "+
-			"the state is now %s", before.TxnID, after.State)
+	}
+	if reportsAborts, err := isOncelog(ctx, client); err != nil || reportsAborts || after.State == txn.Ongoing.String() {
+		return errors.Join(cli.Failed(cli.ExitFailed, "the transaction of %s ended before this command could abort it, "+
+			"so it may be committed; the state is now %s", before.TxnID, after.State), err)
 	}
 	// Some brokers abort the transaction and begin the next epoch in one step.
 	fmt.Fprintf(a.Err, "the broker does not report an abort; on Apache Kafka, this means that the transaction of %s had already ended, "+

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -125,7 +126,7 @@ func userList(a *cli.App) *cobra.Command {
 		Use: "list", Short: "List users and their mechanisms",
 		RunE: a.ReadWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
 			users, err := admin.DescribeUserSCRAMs(ctx)
-			if err != nil {
+			if err = cmp.Or(err, users.Error()); err != nil {
 				return err
 			}
 			found := cli.NewListing("USER", "MECHANISM", "ITERATIONS")
@@ -146,7 +147,7 @@ func userDelete(a *cli.App) *cobra.Command {
 		Long: "Delete users. Connections on which they have logged in stay open.",
 		RunE: a.RunWithAdmin(func(ctx context.Context, admin *kadm.Client, names []string) error {
 			users, err := admin.DescribeUserSCRAMs(ctx)
-			if err != nil {
+			if err = cmp.Or(err, users.Error()); err != nil {
 				return err
 			}
 			return deleteEach(a, names, func(name string) error {

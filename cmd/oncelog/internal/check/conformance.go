@@ -207,6 +207,7 @@ func runSuite(ctx context.Context, a *cli.App, f suiteFlags) error {
 	}
 	r, err := conformance.Run(ctx, config)
 	if r.Schema != 0 { // an interrupted run has a report, too
+		a.BrokerResponded()
 		if a.Format == "json" {
 			err = errors.Join(err, r.WriteJSON(a.Out))
 		}

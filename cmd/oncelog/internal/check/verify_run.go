@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -150,6 +151,7 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
 	if err != nil {
 		return a.OrPage(ctx, err)
 	}
+	a.BrokerResponded()
 	recorder := verify.NewRecorder()
 	rounds, err := f.run(ctx, recorder, level, logf)
 	history := recorder.History()
@@ -292,6 +294,9 @@ func transactionVersion(ctx context.Context, brokers []string) (int16, error) {
 	request := kmsg.NewPtrApiVersionsRequest()
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "oncelog", "verify"
 	resp, err := request.RequestWith(ctx, client)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("ask for the features of %s: %w", strings.Join(brokers, ","), err)
 	}

@@ -18,8 +18,10 @@ type App struct {
 	Client   ClientFlags
 	Requests clients.Requests // of the clients that Dial has returned
 
-	reached atomic.Pointer[[]kgo.Opt] // the options with which Dial has reached a broker
-	dials   dialWatcher
+	reached   atomic.Pointer[[]kgo.Opt] // the options with which Dial has reached a broker
+	dials     dialWatcher
+	responses responseWatcher
+	responded atomic.Bool // see BrokerResponded
 	// triedBrokers is set if the command connects to Client.Brokers, which otherwise holds only the default of -b.
 	triedBrokers atomic.Bool
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 )
 
 // bootstrapPatience is how long ChooseBootstrap waits for other brokers once one has responded.
@@ -51,7 +53,7 @@ func bestSeed(ctx context.Context, seeds []*kgo.Broker) (int, error) {
 		go func() {
 			request := kmsg.NewPtrMetadataRequest()
 			request.Topics = []kmsg.MetadataRequestTopic{}
-			if response, err := request.RequestWith(ctx, seed); err != nil {
+			if response, err := clients.Metadata(ctx, seed, request); err != nil {
 				responses <- seedResponse{index: i, err: err}
 			} else {
 				responses <- seedResponse{index: i, brokers: len(response.Brokers)}

@@ -104,7 +104,7 @@ func (c *ClientFlags) Options() ([]kgo.Opt, error) {
 		kgo.MetadataMinAge(250 * time.Millisecond), // the delay before a lost request is retried; 5 s by default
 		kgo.RecordDeliveryTimeout(c.Timeout),
 		kgo.DialTimeout(min(c.Timeout, max(c.Timeout/3, 5*time.Second))),
-		kgo.RequestTimeoutOverhead(max(c.Timeout/4, 100*time.Millisecond)), // after that, the client tries another broker
+		kgo.RequestTimeoutOverhead(c.responseTime()), // after that, the client tries another broker
 	}
 	if c.chosen != "" {
 		opts = append(opts, kgo.SeedBrokers(c.chosen))
@@ -285,14 +285,17 @@ func (a *App) Dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 		return nil, err
 	}
 	a.triedBrokers.Store(true)
-	client, err := kgo.NewClient(slices.Concat(opts, extra, []kgo.Opt{kgo.WithHooks(&a.dials, &a.Requests)})...)
+	client, err := kgo.NewClient(slices.Concat(opts, extra, []kgo.Opt{kgo.WithHooks(&a.dials, &a.responses, &a.Requests)})...)
 	if err != nil {
 		return nil, Usage("%w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.Client.Timeout)
+	pinging, cancel := context.WithTimeout(ctx, a.Client.Timeout)
 	defer cancel()
-	if err := client.Ping(ctx); err != nil {
+	if err := client.Ping(pinging); err != nil {
 		client.Close()
+		if a.isOutOfTime(ctx) {
+			return nil, &exitError{ExitUnreachable, errOutOfTime}
+		}
 		return nil, a.connectionError(err)
 	}
 	a.reached.Store(&opts)

@@ -9,6 +9,7 @@
 //	exit.go              exit codes, and how an error is reported
 //	access_hint.go       advice for errors of TLS and logins
 //	advertised.go        advice for an advertised address that does not respond
+//	responses.go         advice from what brokers have responded to; ends a command whose brokers are silent
 //	help.go              the layout of --help
 //	mistakes.go          checks arguments, and suggests flags
 //	subcommands.go       runs a command line, and suggests commands

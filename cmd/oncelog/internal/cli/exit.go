@@ -31,7 +31,7 @@ const (
 	ExitInterrupted = 130
 )
 
-// errNoBroker reports that none of the command's bootstrap brokers responds.
+// errNoBroker reports that none of the command's brokers responds.
 var errNoBroker = errors.New("cannot reach a broker")
 
 // An exitError is an error with the exit code that it causes.
@@ -67,8 +67,8 @@ func (a *App) Report(ctx context.Context, err error) int {
 	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(event.TodaysNames(err.Error()), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hasAdvice := errors.As(err, &exit) && !errors.Is(err, errNoBroker) || errors.Is(err, serde.ErrNoAnswer)
-	isLeaderless := errors.As(err, new(leaders.MissingError)) // the cluster has responded
-	hint := accessHint(err)
+	isLeaderless := errors.As(err, new(leaders.MissingError))   // the cluster has responded
+	hint, afterResponse := accessHint(err), a.responseHint(err) // before the requests of advertisedHint take time
 	if (code == ExitUnreachable || a.dials.failed.Load()) && !errors.Is(err, errAdvertised) && !isLeaderless {
 		hint = cmp.Or(protocol.Printable(a.advertisedHint(ctx)), hint)
 	}
@@ -76,6 +76,8 @@ func (a *App) Report(ctx context.Context, err error) int {
 	case hint != "":
 		fmt.Fprintf(a.Err, "  %s\n", hint)
 	case code != ExitUnreachable, hasAdvice, isLeaderless, !a.triedBrokers.Load():
+	case afterResponse != "":
+		fmt.Fprintf(a.Err, "  %s\n", protocol.Printable(afterResponse))
 	case a.triedConsole(context.WithoutCancel(ctx)):
 		fmt.Fprintf(a.Err, "  %s is the console of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
 			a.Client.Brokers[0])
@@ -90,7 +92,7 @@ func (a *App) triedConsole(ctx context.Context) bool {
 	return a.triedBrokers.Load() && len(a.Client.Brokers) > 0 && (Page{Address: a.Client.Brokers[0]}).HasDemos(ctx)
 }
 
-// IsNoBroker reports whether err means that no broker of -b has responded to the first request.
+// IsNoBroker reports whether err means that no broker responds.
 func IsNoBroker(err error) bool { return errors.Is(err, errNoBroker) }
 
 // OrPage returns an errNoBroker error that wraps err if the first address of -b is a console page instead of a broker.

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
@@ -56,7 +57,7 @@ func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*
 	}
 	request := kmsg.NewPtrMetadataRequest()
 	request.Version, request.Topics = 4, []kmsg.MetadataRequestTopic{}
-	if b.metadata, err = request.RequestWith(ctx, broker); err != nil && len(b.control) == 0 {
+	if b.metadata, err = clients.Metadata(ctx, broker, request); err != nil && len(b.control) == 0 {
 		return nil, fmt.Errorf("it does not report the address of its console, and its cluster id is unknown: %w", err)
 	}
 	return b, nil

@@ -82,6 +82,9 @@ func BrokerSetting(ctx context.Context, admin *kadm.Client, name string) (string
 		return "", err
 	}
 	for _, broker := range all {
+		if broker.Err != nil {
+			return "", fmt.Errorf("read the setting %s: %w", name, broker.Err)
+		}
 		for _, c := range broker.Configs {
 			if c.Key == name && c.Value != nil {
 				return *c.Value, nil

@@ -1,9 +1,11 @@
 package clients
 
 import (
+	"context"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -41,4 +43,17 @@ func (r *Requests) count(key kmsg.Key) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.sent[key.Int16()]
+}
+
+// Metadata sends a Metadata request to one broker, and returns the error code of the whole response as an error. franz-go
+// does that only if it chooses the broker itself, and such a response looks like a cluster without brokers and topics.
+func Metadata(ctx context.Context, broker kmsg.Requestor, request *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
+	response, err := request.RequestWith(ctx, broker)
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return response, nil
 }

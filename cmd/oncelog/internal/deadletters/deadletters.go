@@ -72,6 +72,9 @@ func isSupported(ctx context.Context, client *kgo.Client) (bool, error) {
 	versions := kmsg.NewPtrApiVersionsRequest()
 	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "oncelog", "1"
 	response, err := versions.RequestWith(ctx, client)
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
 	if err != nil {
 		return false, err
 	}

@@ -55,19 +55,28 @@ func (f *consumeFlags) remaining(ctx context.Context, admin *kadm.Client, topics
 	if r.starts, err = f.startsOf(ctx, admin, topics, r); err != nil {
 		return nil, err
 	}
-	var failure error
 	r.ends.Each(func(end kadm.ListedOffset) {
-		switch {
-		case end.Err != nil && end.Partition < 0:
-			failure = cli.TopicError("consume", end.Topic, end.Err, "")
-		case !f.reads(end.Partition):
-		case end.Err != nil:
-			failure = fmt.Errorf("%s-%d: %w", end.Topic, end.Partition, end.Err)
-		case !r.group:
+		if f.reads(end.Partition) && !r.group {
 			r.assign(end.Topic, end.Partition, r.reset)
 		}
 	})
-	return r, failure
+	return r, offsetsError(f.reads, r.ends, r.oldest, r.starts)
+}
+
+// offsetsError returns the first error that the lists have for a topic, or for a partition that reads selects.
+func offsetsError(reads func(int32) bool, lists ...kadm.ListedOffsets) (failure error) {
+	for _, list := range lists {
+		list.Each(func(o kadm.ListedOffset) {
+			switch {
+			case o.Err == nil, failure != nil:
+			case o.Partition < 0:
+				failure = cli.TopicError("consume", o.Topic, o.Err, "")
+			case reads(o.Partition):
+				failure = fmt.Errorf("%s-%d: %w", o.Topic, o.Partition, o.Err)
+			}
+		})
+	}
+	return failure
 }
 
 // startsOf resolves --offset to one offset for each partition.

@@ -30,12 +30,12 @@ func reportWaiting(ctx context.Context, a *cli.App, client *kgo.Client, topics [
 		return err
 	}
 	ends, err := admin.ListEndOffsets(ctx, topics...)
-	if err != nil {
+	if err = cmp.Or(err, offsetsError(reads, stable, ends)); err != nil {
 		return err
 	}
 	var held kadm.TopicsSet
 	stable.Each(func(o kadm.ListedOffset) {
-		if end, ok := ends.Lookup(o.Topic, o.Partition); ok && reads(o.Partition) && o.Err == nil && end.Err == nil && o.Offset < end.Offset {
+		if end, ok := ends.Lookup(o.Topic, o.Partition); ok && reads(o.Partition) && o.Offset < end.Offset {
 			held.Add(o.Topic, o.Partition)
 		}
 	})
@@ -47,7 +47,7 @@ func reportWaiting(ctx context.Context, a *cli.App, client *kgo.Client, topics [
 		return err
 	}
 	details, err := admin.ListTopicsWithInternal(ctx, topics...)
-	if err != nil {
+	if err = cmp.Or(err, details.Error()); err != nil {
 		return err
 	}
 	waiting := map[string]int64{}

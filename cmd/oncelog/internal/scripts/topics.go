@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/internal/shell"
 )
 
@@ -164,7 +165,7 @@ func compileJava(expression string) (*regexp.Regexp, error) {
 
 // names returns the sorted names of the selected topics.
 func (s selection) names(ctx context.Context, conn connection) (names []string, err error) {
-	all, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, conn.broker)
+	all, err := clients.Metadata(ctx, conn.broker, kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return nil, err
 	}
