@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // monitorFlags holds the filters that select which requests the monitor shows.
@@ -125,35 +128,72 @@ func printExchange(a *cli.App, t *proxy.Told) error {
 	return err
 }
 
+// reconnectPause is the delay between two attempts to reach a proxy again.
+const reconnectPause = 250 * time.Millisecond
+
 // monitorRunning prints the requests and responses that pass an already running proxy and satisfy the condition in
-// line, until ctx is done or the stream ends.
+// line, until ctx is done. If the stream ends, it tries to connect again for the default time of --timeout.
 func monitorRunning(ctx context.Context, a *cli.App, f *cli.ControlFlags, line string) error {
-	response, err := f.Open(ctx, http.MethodGet, "/api/monitor?match="+url.QueryEscape(line), nil)
+	path, named := "/api/monitor?match="+url.QueryEscape(line), f.Address
+	response, err := f.Open(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
 	fmt.Fprintf(a.Err, "watching %s\n", f.Address)
-	for d := json.NewDecoder(response.Body); ; {
+	for {
+		lost, err := printStream(a, response.Body)
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		watched := f.Address
+		fmt.Fprintf(a.Err, "the connection to %s has ended; trying again for %v\n", watched, a.Client.Timeout)
+		response = reopen(ctx, f, cmp.Or(named, watched), path, a.Client.Timeout)
+		switch {
+		case response != nil:
+			fmt.Fprintf(a.Err, "watching %s again; requests in between are not shown\n", f.Address)
+		case ctx.Err() != nil, errors.Is(lost, io.EOF):
+			return nil
+		default:
+			return cli.Failed(cli.ExitUnreachable, "lost the connection to the proxy at %s: %w", watched, lost)
+		}
+	}
+}
+
+// reopen repeats a GET request until it succeeds, and returns nil if it has not after the timeout. The address may be that
+// of a broker, whose control port can differ after a restart.
+func reopen(ctx context.Context, f *cli.ControlFlags, address, path string, timeout time.Duration) *http.Response {
+	ctx, cancel := context.WithCancel(ctx)
+	limit := time.AfterFunc(timeout, cancel) // unlike a deadline, it does not end the stream of the response
+	defer limit.Stop()
+	for sleep.For(ctx, reconnectPause) {
+		f.Address = address
+		if response, err := f.Open(ctx, http.MethodGet, path, nil); err == nil {
+			return response
+		}
+	}
+	return nil
+}
+
+// printStream prints the exchanges of a monitor's stream, and closes it. lost is the error that has ended the stream.
+func printStream(a *cli.App, stream io.ReadCloser) (lost, err error) {
+	defer stream.Close()
+	for d := json.NewDecoder(stream); ; {
 		var one json.RawMessage
-		if err := d.Decode(&one); err != nil {
-			if ctx.Err() != nil || errors.Is(err, io.EOF) {
-				return nil
-			}
-			return cli.Failed(cli.ExitUnreachable, "lost the connection to the proxy at %s: %w", f.Address, err)
+		if lost := d.Decode(&one); lost != nil {
+			return lost, nil
 		}
 		if a.Format == "json" {
 			if err := a.PrintJSON(one); err != nil {
-				return err
+				return nil, err
 			}
 			continue
 		}
 		var exchange struct{ Text string }
 		if err := json.Unmarshal(one, &exchange); err != nil {
-			return err
+			return nil, err
 		}
 		if _, err := fmt.Fprintln(a.Out, protocol.Printable(exchange.Text)); err != nil {
-			return err
+			return nil, err
 		}
 	}
 }

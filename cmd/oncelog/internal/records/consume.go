@@ -189,6 +189,10 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 		}
 		opts = append(opts, ends.options()...)
 	}
+	group := &member{app: a, group: f.group}
+	if f.group != "" {
+		opts = append(opts, group.options()...)
+	}
 	client, err := a.Dial(ctx, opts...)
 	if err != nil {
 		return err
@@ -198,12 +202,13 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 		return err
 	}
 	out := bufio.NewWriter(a.Out)
-	if err = f.poll(reading, client, out, ends); err == nil {
+	err = a.WhileResponding(reading, client, func(ctx context.Context) error { return f.poll(ctx, client, group, out, ends) })
+	if err == nil {
 		err = out.Flush()
 	}
 	if f.group != "" {
 		if err == nil { // do not commit records that were not printed
-			err = commitLast(ctx, a, client)
+			err = group.commitLast(ctx, client)
 		}
 		client.AllowRebalance()
 	}
@@ -261,16 +266,9 @@ func finishing(ctx context.Context, a *cli.App) (context.Context, context.Cancel
 	}
 }
 
-// commitLast commits the records that were printed last.
-func commitLast(ctx context.Context, a *cli.App, client *kgo.Client) error {
-	ctx, cancel := finishing(ctx, a)
-	defer cancel()
-	return client.CommitUncommittedOffsets(ctx)
-}
-
 // poll fetches records and prints them to out until --count or the end offsets in ends (if not nil) are reached, or
 // until ctx is done, which is not an error. In a group, it commits after each poll.
-func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.Writer, ends *remaining) error {
+func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, group *member, out *bufio.Writer, ends *remaining) error {
 	printed := 0
 	for !ends.reached() {
 		fetches := client.PollRecords(ctx, f.count-printed) // polled records are committed, so poll no more than will be printed
@@ -289,7 +287,7 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 		if err := out.Flush(); err != nil {
 			return err
 		}
-		if err := fetches.Err(); err != nil {
+		if err := group.pollError(fetches); err != nil {
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -299,7 +297,7 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 			return err
 		}
 		if f.group != "" {
-			if err := client.CommitUncommittedOffsets(ctx); err != nil && ctx.Err() == nil {
+			if err := group.commit(ctx, client); err != nil && ctx.Err() == nil {
 				return err
 			}
 			client.AllowRebalance()

@@ -9,6 +9,7 @@
 //	csv.go                  reads records from CSV
 //	consume.go              oncelog consume
 //	consume_end.go          detects the end of the log
+//	consume_group.go        commits, and waits for a coordinator that is unavailable
 //	consume_share.go        consumes in a share group
 //	consume_waiting.go      reports the records that an open transaction holds back
 //	print.go                formats records
