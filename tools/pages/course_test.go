@@ -35,15 +35,33 @@ type learner struct {
 	*tab
 }
 
+// press presses buttons. After Send it waits for the result of that send, and after Read until the consumer runs.
 func (l learner) press(buttons ...string) {
 	l.Helper()
 	for _, button := range buttons {
-		l.tab.press(l.T, button)
-		if button != "Send" && button != "Read" {
-			continue
+		switch button {
+		case "Send":
+			l.until(l.T, lessonTime, "the end of Send", l.beginSend())
+		case "Read":
+			l.tab.press(l.T, button)
+			l.until(l.T, lessonTime, "the consumer", `document.querySelector('[data-do="stopReading"]')`)
+		default:
+			l.tab.press(l.T, button)
 		}
-		l.until(l.T, lessonTime, "the end of "+button, `!document.querySelector('.answers .soft')`)
 	}
+}
+
+// canSend is an expression that is true if the button Send is enabled.
+const canSend = `!document.querySelector('[data-do="send"]').hasAttribute('aria-disabled')`
+
+// beginSend presses Send. It returns an expression that is true once the page has the result and the events of that send. The
+// expression compares numbers, because the page shows the earlier sends until its next redraw.
+func (l learner) beginSend() string {
+	l.Helper()
+	const newest = `Number(document.querySelector('.answers [data-send]')?.dataset.send ?? 0)`
+	before := eval[int](l.T, l.tab, newest)
+	l.tab.press(l.T, "Send")
+	return fmt.Sprintf(`%s > %d && !document.querySelector('.answers .soft') && %s`, newest, before, canSend)
 }
 
 func (l learner) choose(id string, value any) { l.Helper(); l.tab.choose(l.T, id, value) }
@@ -121,7 +139,7 @@ var lessons = []struct {
 		l.hint("Your last request was not lost")
 		l.lose("Lose it")
 		l.press("Send")
-		l.hint("choose acks 0")
+		l.hint("You sent it with acks=all")
 		l.choose("send-idempotent", false)
 		l.until(l.T, soon, "acks=0", `document.querySelector('#send-acks').options.length === 3`)
 		l.choose("send-acks", "0")

@@ -68,6 +68,9 @@ func (r *courseRun) get(path string, into any) {
 // do makes a move, and waits until the page shows a true picture of its effect.
 func (r *courseRun) do(m move) {
 	r.history = append(r.history, m.String())
+	for watch := time.Now(); m.button == "Send" && r.Busy > 0 && !r.offers(m) && time.Since(watch) < settleTime; {
+		r.observe() // a send waits for a broker that has failed, and the next one for that send
+	}
 	switch {
 	case !r.offers(m):
 		r.fail("the page does not offer " + m.String())

@@ -97,7 +97,10 @@ function sendsOf(view, answers) {
   return { sent: all.filter(Boolean).reverse(), last: all[0] ?? null, isSending: awaitsEvents || answers.some(isPending) }
 }
 
-const isPending = answer => !answer.sent && !answer.error
+// isSending reports whether one of the page's sends has not ended.
+export const isSending = (view, answers) => sendsOf(view, answers).isSending
+
+export const isPending = answer => !answer.sent && !answer.error
 
 // senderOf returns the result of the send during which an exchange began. answers has the newest first.
 export const senderOf = (answers, x) => answers.find(a => a.topic && a.after < x.n)

@@ -1,14 +1,17 @@
 // Sends and reads records from the page, through real clients that the server runs.
 import { makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
-import { isOpenOnPage } from '../facts.js'
+import { isOpenOnPage, isPending, isSending } from '../facts.js'
 import { ask, read } from '../server.js'
 import { partitionName, plural, range } from '../words.js'
 
 const maxAnswers = 3, maxWaiting = 3
+const eventTime = 5000 // milliseconds for which a lesson waits for the events of a send that has its result
 
 export const answers = [] // the results of sends, newest first
 let reader = null
+let sends = 0 // the number of the newest send
+let mustWait = false // Send has no effect; unlike the button, this changes before the next redraw
 
 // reading returns the page's consumer, or null if there is none.
 export const reading = () => reader
@@ -24,6 +27,8 @@ export const choices = () => ({
 
 export const actions = {
   async send(_, page, store) {
+    if (mustWait) return
+    mustWait = Boolean(page.lesson)
     const value = field('value').value, count = field('count').valueAsNumber, topic = field('topic').value
     if (history.state?.sentTo !== topic) history.replaceState({ sentTo: topic }, '') // for firstTopic after a reload
     const { partition, key, idempotent, acks, transaction } = choices()
@@ -58,7 +63,7 @@ export function forget() {
 }
 
 async function post(store, path, what, order) {
-  const one = { what, ...order, after: store.live.event }
+  const one = { what, ...order, after: store.live.event, send: order.topic !== undefined && ++sends }
   answers.unshift(one)
   answers.length = Math.min(answers.length, maxAnswers + maxWaiting)
   store.changed()
@@ -67,12 +72,24 @@ async function post(store, path, what, order) {
   } catch (error) {
     one.error = error.message
   }
+  setTimeout(() => {
+    one.isOld = true
+    store.changed()
+  }, eventTime)
+}
+
+// isFull reports whether another send must wait. A lesson allows one at a time, because it assigns each request to the newest send.
+// It stops waiting for events that do not come, such as those of a record with acks=0 whose broker is down.
+function isFull(view, page) {
+  if (!page.lesson) return answers.filter(isPending).length >= maxWaiting
+  return answers.some(isPending) || !answers[0]?.isOld && isSending(view, answers)
 }
 
 // draw always uses the current state of the cluster, even while the user looks at the past.
 export function draw(view, page) {
   const state = view.store.live
   if (!state.records) return null
+  mustWait = isFull(view, page)
   return [
     h('div', { class: page.more.options ? 'writing all' : 'writing' },
       h('div', { class: 'split' }, h('h2', {}, 'Send a record'), more(page, 'options')),
@@ -111,7 +128,6 @@ function form(view, state) {
   const partitions = topics.find(t => t.name === topic)?.partitions ?? []
   const idempotent = field('idempotent')?.checked ?? true
   const inTransaction = idempotent && Boolean(field('transaction')?.value)
-  const waiting = answers.filter(a => !a.sent && !a.error).length
   return [
     labeled('send-topic', 'Topic', h('input', { id: 'send-topic', list: 'known-topics', value: firstTopic(view, topics), size: 8, maxlength: 249 }), 'An existing topic, or a new one'),
     h('datalist', { id: 'known-topics' }, topics.map(t => h('option', { value: t.name }))),
@@ -122,7 +138,7 @@ function form(view, state) {
     select('send-acks', 'acks', idempotent ? [['all']] : [['all'], ['1'], ['0']]),
     select('send-transaction', 'Transaction', [['', 'none'], ...['commit', 'abort', 'open'].map(end => [end, end === 'open' ? 'leave open' : end, !idempotent])]),
     labeled('send-idempotent', 'Idempotent', h('input', { id: 'send-idempotent', type: 'checkbox', checked: true, disabled: inTransaction }), inTransaction ? 'A transaction needs an idempotent producer' : 'The broker recognizes a retry by its producer id and sequence number'),
-    h('button', { type: 'submit', class: 'main', 'data-do': 'send', 'aria-disabled': waiting >= maxWaiting }, 'Send'),
+    h('button', { type: 'submit', class: 'main', 'data-do': 'send', 'aria-disabled': mustWait }, 'Send'),
   ]
 }
 
@@ -148,14 +164,15 @@ function open(state) {
 }
 
 // shownAnswers returns the newest results, and all pending ones.
-const shownAnswers = () => answers.filter((a, i) => i < maxAnswers || !a.sent && !a.error)
+const shownAnswers = () => answers.filter((a, i) => i < maxAnswers || isPending(a))
 
 function answer(a) {
-  if (a.error) return h('li', { class: 'bad' }, `${a.what}: ${a.error}`)
-  if (!a.sent) return h('li', { class: 'soft' }, `${a.what}: waits for the broker’s response…`)
+  const line = (kind, text) => h('li', { class: kind, 'data-send': a.send }, text)
+  if (a.error) return line('bad', `${a.what}: ${a.error}`)
+  if (!a.sent) return line('soft', `${a.what}: waits for the broker’s response…`)
   const failed = a.sent.records.find(r => r.error)
   const parts = [stored(a), failed && `${failed.value}: ${failed.error}.`, ended[a.sent.transaction], a.sent.error].filter(Boolean)
-  return h('li', { class: failed || a.sent.error ? 'bad' : 'good' }, parts.join(' '))
+  return line(failed || a.sent.error ? 'bad' : 'good', parts.join(' '))
 }
 
 const ended = { open: 'The transaction is open.', committed: 'The transaction was committed.', aborted: 'The transaction was aborted.' }
