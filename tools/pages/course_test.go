@@ -102,6 +102,7 @@ var lessons = []struct {
 	{"partitions", func(l learner) {
 		const place = `JSON.stringify(document.querySelector('[data-do="send"]').getBoundingClientRect())`
 		l.shows(l.T, "#lanes", "lesson-partitions-2")
+		l.until(l.T, lessonTime, "the form", `document.querySelector('[data-do="send"]').checkVisibility()`) // it can follow the logs
 		before := eval[string](l.T, l.tab, place)
 		l.press("Send")
 		l.hint("Your last record has no key")
