@@ -66,7 +66,7 @@ func (x *Examiner) assigneesOf(ctx context.Context, f *facts) (groups []string) 
 
 // deliveries holds what a group was sent of one partition.
 type deliveries struct {
-	ranges   []*readers.Range // oldest first
+	ranges   []*readers.Range // oldest first, since the group last lost its offset
 	complete bool             // the group has no other ranges
 	// possible holds the ranges that may be its own, or those of another group with its client id. It is empty unless the history is complete.
 	possible []*readers.Range
@@ -77,6 +77,8 @@ type deliveries struct {
 	// repeats holds the newest ranges, if several began at one offset and were sent record, the first that counts from there on.
 	repeats []*readers.Range
 	record  int64
+	// lacksRepeats is true if these ranges have overflowed the history, which may have had earlier ones.
+	lacksRepeats bool
 
 	earlierGroups []string        // were sent its first record, and had ended by then
 	clients       map[string]bool // the ids of all clients that have fetched the partition, in any group or none
@@ -90,38 +92,49 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 		if f.unfetched = cmp.Or(f.unfetched, x.failed[p.Topic]); fetches == nil {
 			continue
 		}
-		for _, a := range fetches.Partition(p.Partition).Assignments {
+		entries := fetches.Partition(p.Partition)
+		for _, a := range entries.Assignments {
 			if a.Group == f.name {
 				f.assignments = append(f.assignments, a)
 			}
 		}
-		d := f.deliveriesOf(p, x.readersOf(p), fetches.Missing == "")
+		f.advanced = max(f.advanced, f.advanceAfterEvents(p, entries.Commits))
+		lost := f.offsetLostBy(p, entries)
+		d := f.deliveriesOf(p, x.readersOf(p), fetches.Missing == "", lost)
 		if d.attempts = d.ranges; len(d.possible) > 0 {
-			d.attempts = x.attemptsOf(p, f.name, d.ranges)
-			d.lookup = firstLookup(fetches.Partition(p.Partition).Lookups, f.name)
+			d.attempts = x.attemptsOf(p, f.name, d.ranges, lost)
+			d.lookup = firstLookup(entries.Lookups, f.name, lost)
 		}
 		if repeats := sameStart(d.attempts); len(repeats) >= minFailures && slices.Contains(f.Unread, p) {
 			if d.record, err = r.FirstRecord(ctx, p, repeats[0].First); err != nil {
 				return err
 			}
-			d.repeats = readers.Containing(repeats, d.record)
+			d.repeats, d.lacksRepeats = readers.Containing(repeats, d.record), hasOverflowed(repeats[0], entries.Ranges, fetches.Since)
 		}
 		f.deliveries[p] = d
 	}
 	return nil
 }
 
-// attemptsOf returns the value of deliveries.attempts. known holds the ranges that are certainly the group's.
-func (x *Examiner) attemptsOf(p progress.Place, group string, known []*readers.Range) []*readers.Range {
-	if assumed := readers.Assuming(group, x.fetches[p.Topic], p.Topic, p.Partition, x.history, x.readAt[p.Topic]); len(assumed) > len(known) {
+// hasOverflowed reports whether the history has dropped entries since the range first began, and no longer shows how its client came to
+// that offset. all holds the ranges of the partition, which are complete from the time since on.
+func hasOverflowed(first *readers.Range, all []fetching.Entry, since int64) bool {
+	leadsThere := func(e fetching.Entry) bool { return e.Client == first.Client && e.First < first.First }
+	return since >= first.Began.At && !slices.ContainsFunc(all, leadsThere)
+}
+
+// attemptsOf returns the value of deliveries.attempts from the time lost on. known holds the ranges that are certainly the group's.
+func (x *Examiner) attemptsOf(p progress.Place, group string, known []*readers.Range, lost int64) []*readers.Range {
+	assumed := readers.Assuming(group, x.fetches[p.Topic], p.Topic, p.Partition, x.history, x.readAt[p.Topic])
+	if assumed = usedSince(assumed, lost); len(assumed) > len(known) {
 		return assumed
 	}
 	return known
 }
 
-// firstLookup returns the first lookup of a group's committed offset in a partition, or nil.
-func firstLookup(lookups []fetching.Entry, group string) *fetching.Entry {
-	if i := slices.IndexFunc(lookups, func(e fetching.Entry) bool { return e.Group == group }); i >= 0 {
+// firstLookup returns the first lookup of a group's committed offset in a partition from the given time on, or nil.
+func firstLookup(lookups []fetching.Entry, group string, from int64) *fetching.Entry {
+	if i := slices.IndexFunc(lookups, func(e fetching.Entry) bool { return e.Group == group && e.Began.At >= from }); i >= 0 {
 		return &lookups[i]
 	}
 	return nil
@@ -130,8 +143,8 @@ func firstLookup(lookups []fetching.Entry, group string) *fetching.Entry {
 // isAssumed reports whether d.attempts has ranges that are not known to be the group's.
 func (d deliveries) isAssumed() bool { return len(d.attempts) > len(d.ranges) }
 
-// deliveriesOf picks the group's ranges from all readers of p. complete is false if the history lacks entries.
-func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete bool) deliveries {
+// deliveriesOf picks the group's ranges from all readers of p, from the time lost on. complete is false if the history lacks entries.
+func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete bool, lost int64) deliveries {
 	d, owner := deliveries{complete: complete, clients: map[string]bool{}}, f.Owner(p)
 	var unattributed []*readers.Range
 	for _, reader := range all {
@@ -139,12 +152,13 @@ func (f *facts) deliveriesOf(p progress.Place, all []*readers.Reader, complete b
 			d.clients[r.Client] = true
 		}
 		if reader.Group == f.name {
-			d.ranges, d.complete = reader.Ranges, complete && len(reader.Possible) == 0
+			possible := usedSince(reader.Possible, lost)
+			d.ranges, d.complete = usedSince(reader.Ranges, lost), complete && len(possible) == 0
 			if complete {
-				d.possible = reader.Possible
+				d.possible = possible
 			}
 		} else if reader.Group == "" && owner != nil && reader.Client == owner.Client {
-			unattributed = reader.Ranges
+			unattributed = usedSince(reader.Ranges, lost)
 		}
 	}
 	// A fast loop overflows the history, and so evicts the assignment that links its fetches to the group. They are still

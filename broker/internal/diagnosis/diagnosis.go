@@ -3,6 +3,7 @@
 // history of fetches. Decision 0512 explains the design.
 //
 //	examine.go       collects the facts; past.go takes those of the events, deliveries.go those of the fetches
+//	commits.go       finds commits that the events lack, and offsets that were deleted or have expired
 //	transactions.go  the facts and rules about open transactions
 //	diagnosis.go     applies the rules, which are pure functions of the facts
 //	members.go       rules for members that cannot join, are gone, or hold up a rebalance

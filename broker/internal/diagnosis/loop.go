@@ -111,6 +111,7 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 		return nil
 	}
 	var failures []Failure
+	var seeks []int64 // their times, since the group's last progress
 	sinceProgress, refetchedUntil := 0, f.refetchedUntil(p, d.repeats)
 	for i, r := range d.repeats {
 		var next *readers.Range
@@ -122,14 +123,22 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 		if failure.Cause == seeksBack && sent <= refetchedUntil {
 			continue
 		}
-		if failure.Cause != "" && sent > f.advances[p] { // or else it was moved back since
-			if failures = append(failures, failure); sent > f.advanced {
-				sinceProgress++
-			}
+		if failure.Cause == "" || sent <= f.advances[p] { // it was moved back since
+			continue
+		}
+		switch failures = append(failures, failure); {
+		case sent <= f.advanced:
+		case failure.Cause == seeksBack:
+			seeks = append(seeks, next.Began.At)
+		default:
+			sinceProgress++
 		}
 	}
 	if len(failures) < minFailures {
 		return nil
+	}
+	if f.isCommitOverdue(seeks, d.lacksRepeats) {
+		sinceProgress += len(seeks)
 	}
 	sends := readers.Containing(d.attempts, d.record)
 	first, last := sends[0], sends[len(sends)-1]
@@ -146,6 +155,20 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 		return nil
 	}
 	return l
+}
+
+// isCommitOverdue reports whether seeks, whose times are given, have gone on for so long that a timer would have committed. Until then,
+// they may be those of a consumer that pauses its partitions for each job. The time counts from the first seek, because the first job can
+// be long. If the history has lost that seek, it counts from the group's last progress or rebalance.
+func (f *facts) isCommitOverdue(seeks []int64, lacksFirst bool) bool {
+	if len(seeks) == 0 {
+		return false
+	}
+	from := seeks[0]
+	if lacksFirst {
+		from = min(from, max(f.advanced, f.stabilized))
+	}
+	return time.Duration(seeks[len(seeks)-1]-from) > patience
 }
 
 // discardsForRetry reports whether a consumer can have discarded the given ranges unread, because it went back in a retry topic.

@@ -1,6 +1,7 @@
 package diagnosis_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -10,6 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/diagnosis"
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/sweep"
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
@@ -20,8 +24,8 @@ func TestALoopIsFoundUntilTheGroupCommitsPastIt(t *testing.T) {
 			s.process(c, 4)
 			s.retry(c, "orders", 4, 2)
 			s.wantHealthy()
-			s.retry(c, "orders", 4, 3)
-			s.want("stuck at offset 4 of orders-0, which it was sent 6 times", "as after a seek", "dead-letter topic")
+			s.retry(c, "orders", 4, 4)
+			s.want("stuck at offset 4 of orders-0, which it was sent 7 times", "as after a seek", "dead-letter topic")
 			s.process(c, 1)
 			s.wantHealthy("it last committed a new offset")
 		})
@@ -63,14 +67,76 @@ func TestASlowConsumerIsToldItsSetting(t *testing.T) {
 }
 
 func TestALoopThatOverflowsTheHistoryIsFound(t *testing.T) {
-	withEvents(t, "classic", func(s stage) {
-		m := member{stage: s, client: s.client(strings.Repeat("w", 250))} // a long name fills the history sooner
+	const overdue = "stuck at offset 0"
+	for want, delay := range sweep.Map(overdue, map[string]time.Duration{overdue: 7 * time.Second, "it was sent offset 0": time.Second}) {
+		withEvents(t, want, func(s stage) {
+			m := member{stage: s, client: s.client(strings.Repeat("w", 250))} // a long name fills the history sooner
+			m.enter("orders")
+			m.fetch(2)
+			time.Sleep(delay)
+			m.fetch(7000) // these take no time, and the history keeps no earlier one
+			if d := s.want(want, "dead-letter topic"); d.Loop != nil && d.Loop.Deliveries >= 7000 {
+				s.Error("the history has not overflowed")
+			}
+		})
+	}
+}
+
+// A consumer that pauses its partitions for each job asks for the same records again, and its timer commits after five seconds.
+func TestSeeksAreNoProofBeforeACommitIsDue(t *testing.T) {
+	seek := func(m *member, seconds int) {
+		for range seconds {
+			m.fetch(1)
+			time.Sleep(time.Second)
+		}
+	}
+	for name, firstJob := range map[string]time.Duration{"short jobs": 0, "a long first job": 20 * time.Second} {
+		withEvents(t, name, func(s stage) {
+			m := &member{stage: s, client: s.client("worker")}
+			m.enter("orders")
+			m.fetch(1)
+			time.Sleep(firstJob)
+			seek(m, 6)
+			s.wantHealthy("it was sent offset 0 of orders-0 7 times", "dead-letter topic")
+			seek(m, 2)
+			s.want("stuck at offset 0 of orders-0, which it was sent 9 times", "dead-letter topic")
+		})
+	}
+	withEvents(t, "the commit is newer than the events", func(s stage) {
+		s.fill("other", 1)
+		m := &member{stage: s, client: s.client("worker")}
 		m.enter("orders")
-		m.fetch(7000)
-		if d := s.want("stuck at offset 0"); d.Loop != nil && d.Loop.Deliveries == 7000 {
-			s.Error("the history has not overflowed")
+		for offset := range int64(2) {
+			seek(m, 4)
+			old := history.New(s.server.Events().Kept())
+			seek(m, 1)
+			m.commit("other", offset+1)
+			seek(m, 4)
+			d, err := diagnosis.NewExaminer(s.tool, old).Group(s.Context(), "billing", "")
+			s.must(err)
+			s.wantIn(d.Text(), []string{"!stuck", "it was sent offset 0"})
 		}
 	})
+}
+
+func TestAWaitNamesAConsumerThatSeeksBackForEver(t *testing.T) {
+	for _, backoff := range sweep.Slice(0, []time.Duration{100 * time.Millisecond, 8 * time.Second}) {
+		withEvents(t, backoff.String(), func(s stage) {
+			m := member{stage: s, client: s.client("worker")}
+			m.enter("orders")
+			failed := make(chan error)
+			go func() { failed <- s.server.WaitFor(s.Context(), "billing", "orders") }() // with the default timeout
+			for {
+				m.fetch(1)
+				select {
+				case err := <-failed:
+					s.wantIn(fmt.Sprint(err), []string{"stuck at offset 0 of orders-0", "as after a seek", "dead-letter topic"})
+					return
+				case <-time.After(backoff):
+				}
+			}
+		})
+	}
 }
 
 // Workers fetch all partitions ahead, process a few records, and are restarted or scaled.

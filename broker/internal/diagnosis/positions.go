@@ -189,7 +189,7 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 
 // mayHaveCommittedSince reports false if the events show that the group's last commit in p came before the given time.
 func (f *facts) mayHaveCommittedSince(p progress.Place, at int64) bool {
-	last := history.Newest(f.history.Group(f.name).Commits[history.PartitionID(p)])
+	last := history.Newest(f.commitsIn(p))
 	return last == nil || last.At >= at
 }
 

@@ -200,6 +200,18 @@ func (m *member) fetch(times int) {
 	}
 }
 
+// commit commits an offset of partition 0.
+func (m *member) commit(topic string, offset int64) {
+	topics, err := kadm.NewClient(m.tool).ListTopics(m.Context(), topic)
+	m.must(err)
+	request := kmsg.OffsetCommitRequest{Group: "billing", MemberID: m.id, Generation: m.generation}
+	partitions := []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}
+	request.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: topic, TopicID: topics[topic].ID, Partitions: partitions}}
+	response, err := request.RequestWith(m.Context(), m.client)
+	m.must(err)
+	m.must(kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode))
+}
+
 func (m *member) leave(reason string) {
 	request := kmsg.LeaveGroupRequest{Group: "billing", Members: []kmsg.LeaveGroupRequestMember{{MemberID: m.id, Reason: &reason}}}
 	_, err := request.RequestWith(m.Context(), m.client)
