@@ -21,3 +21,6 @@ func Refusals(all []event.Event, wanted func(*event.Event) bool, limit int) []Ex
 
 // SetFacts sets the lines that a failed test prints below the account.
 func (s *Summary) SetFacts(facts []string) { s.facts = facts }
+
+// Repeat returns the member that was sent the records of a redelivery before, and when they were sent again.
+func (r *Range) Repeat() (member string, at int64) { return r.from.Before.Member, r.subject.At }

@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -24,13 +25,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-var mixtures = flag.Int("mixtures", 8, "how many mixtures TestHealthyMixtures draws")
+var mixtures = flag.Int("mixtures", len(healthyPrograms), "how many mixtures TestHealthyMixtures draws")
 
 // A healthyProgram describes a correct consumer. Each has a group of its own.
 type healthyProgram struct {
 	inputs  []string
 	commits string // "timer", "poll" or "transaction"
 	batch   int    // the records of a poll
+	pauses  bool   // its partitions during each job, which discards what it has fetched ahead
 	// outputs returns the topics to which it copies a record.
 	outputs   func(*kgo.Record) []string
 	changelog string // which it reads when it gets partitions
@@ -41,6 +43,9 @@ var healthyPrograms = map[string]healthyProgram{
 	"record": {inputs: []string{"input"}, commits: "poll", batch: 1},
 	"batch":  {inputs: []string{"outbox"}, commits: "poll", batch: 5},
 	"table":  {inputs: []string{"compacted"}, commits: "timer", batch: 1},
+	"jobs":   {inputs: []string{"tasks"}, commits: "poll", batch: 1, pauses: true},
+	"worker": {inputs: []string{"tasks"}, commits: "timer", batch: 1, pauses: true},
+	"config": {inputs: []string{"settings"}, commits: "poll", batch: 1},
 	"copy":   {inputs: []string{"input"}, commits: "transaction", batch: 3, outputs: everyNth(1, "copies")},
 	"filter": {inputs: []string{"outbox"}, commits: "transaction", batch: 2, outputs: everyNth(7, "rare")},
 	"mail":   {inputs: []string{"input", "mail-retry"}, commits: "poll", batch: 1, outputs: everyNth(5, "mail-retry")},
@@ -64,7 +69,17 @@ type healthyRun struct {
 	*stage
 	mu        sync.Mutex
 	processed map[string]bool
+	losses    map[string]loss // the newest of each group
 }
+
+// A loss describes how a program began again after its group's offsets were deleted or had expired.
+type loss struct {
+	at     time.Time
+	latest bool // it begins at the end where it finds no offset
+}
+
+// briefOffsets lets the offsets of a group expire a minute after its last member has left.
+var briefOffsets = map[string]string{"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "1000"}
 
 // check is like must, for any goroutine.
 func (m *healthyRun) check(err error) {
@@ -84,7 +99,8 @@ func (m *healthyRun) ensure(client *kgo.Client, names ...string) {
 		if name == "compacted" || strings.HasSuffix(name, "-changelog") {
 			settings = map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("5000")}
 		}
-		if _, err = admin.CreateTopic(m.t.Context(), 2, 1, settings, name); !errors.Is(err, kerr.TopicAlreadyExists) {
+		partitions := cmp.Or(map[string]int32{"tasks": 6}[name], 2)
+		if _, err = admin.CreateTopic(m.t.Context(), partitions, 1, settings, name); !errors.Is(err, kerr.TopicAlreadyExists) {
 			m.check(err)
 		}
 	}
@@ -104,12 +120,13 @@ func (m *healthyRun) repeat(step func(context.Context), end func()) (stop func()
 }
 
 // startProducer writes a few records each second. The outbox has a relay with transactions, and the compacted topic has tombstones.
+// The settings are written only once.
 func (m *healthyRun) startProducer(name string) (stop func()) {
 	options := map[string][]kgo.Opt{"outbox": {kgo.TransactionalID("relay")}, "compacted": {kgo.DisableIdempotentWrite()}}[name]
 	client, err := kgo.NewClient(m.optionsFor("kgo", options...)...)
 	m.must(err)
 	m.ensure(client, name)
-	return m.repeat(func(context.Context) {
+	return m.repeat(func(running context.Context) {
 		var records []*kgo.Record
 		for i := range 4 {
 			records = append(records, &kgo.Record{Topic: name, Key: fmt.Append(nil, i), Value: fmt.Append(nil, time.Now())})
@@ -124,7 +141,9 @@ func (m *healthyRun) startProducer(name string) (stop func()) {
 		if name == "outbox" {
 			m.check(client.EndTransaction(m.t.Context(), kgo.TryCommit))
 		}
-		time.Sleep(time.Second)
+		if time.Sleep(time.Second); name == "settings" {
+			<-running.Done()
+		}
 	}, client.Close)
 }
 
@@ -134,6 +153,9 @@ func (m *healthyRun) startInstance(name string, number int, balancer kgo.Opt) (s
 	m.ensure(m.client("kgo"), p.inputs...)
 	options := m.optionsFor("kgo", balancer, kgo.ConsumerGroup(name), kgo.ConsumeTopics(p.inputs...), kgo.AllowAutoTopicCreation(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))
+	if m.losses[name].latest {
+		options = append(options, atEnd)
+	}
 	if p.changelog != "" {
 		m.ensure(m.client("kgo"), p.changelog)
 		m.fetchFrom("kgo", p.changelog, 0, true)
@@ -162,6 +184,9 @@ func (m *healthyRun) startInstance(name string, number int, balancer kgo.Opt) (s
 		if len(records) == 0 || putBack(client, records[0]) {
 			return
 		}
+		if p.pauses {
+			m.pauseDuringJob(client, p)
+		}
 		m.work(client, p, records)
 		m.note(name, records)
 		if client.MarkCommitRecords(records...); p.commits == "poll" || time.Since(committed) >= 5*time.Second {
@@ -169,6 +194,18 @@ func (m *healthyRun) startInstance(name string, number int, balancer kgo.Opt) (s
 			committed = time.Now()
 		}
 	}, client.Close)
+}
+
+// pauseDuringJob polls with paused partitions, as a program does while another thread works.
+func (m *healthyRun) pauseDuringJob(client *kgo.Client, p healthyProgram) {
+	client.PauseFetchTopics(p.inputs...)
+	defer client.ResumeFetchTopics(p.inputs...)
+	job, cancel := context.WithTimeout(m.t.Context(), 230*time.Millisecond)
+	defer cancel()
+	if n := client.PollRecords(job, 1).NumRecords(); n > 0 {
+		m.t.Errorf("a paused consumer has got %d records", n)
+	}
+	<-job.Done()
 }
 
 // putBack seeks back to a record of the retry topic that is not due yet, and reports whether it has.
@@ -205,16 +242,63 @@ func (m *healthyRun) note(program string, records []*kgo.Record) {
 	}
 }
 
-// wantNoEntry runs why while the programs go on, and counts its other lines in seen.
-func (m *healthyRun) wantNoEntry(meanwhile func(), seen map[string]int) {
-	summary, text := m.summaryOf(explain.Query{Events: func(context.Context) ([]event.Event, []string, error) {
-		defer meanwhile()
-		return m.ring.Kept(), nil, nil
-	}}, 5)
-	if len(summary.Entries) > 0 {
-		m.t.Error(text)
+// loseOffsets deletes the group of a program that has stopped, or waits until its offsets have expired.
+func (m *healthyRun) loseOffsets(name string, expires, latest bool) {
+	ctx, admin := m.t.Context(), kadm.NewClient(m.client("kgo"))
+	if expires {
+		time.Sleep(62 * time.Second)
+	} else {
+		_, err := admin.DeleteGroups(ctx, name)
+		m.must(err)
 	}
-	wantOnlyTheAccount(m.t, explain.Brief(summary, false))
+	groups, err := admin.ListGroups(ctx)
+	m.must(err)
+	if _, exists := groups[name]; exists {
+		m.t.Errorf("the group %s still exists", name)
+	}
+	m.losses[name] = loss{time.Now(), latest}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.processed, func(key string, _ bool) bool { return strings.HasPrefix(key, name+" ") })
+}
+
+// followsFromLoss reports whether x is about records that a group has really repeated or skipped, because it had lost its offsets.
+func (m *healthyRun) followsFromLoss(x explain.Explanation) bool {
+	if x.Range == nil {
+		return false
+	}
+	l, hasLost := m.losses[x.Range.Group]
+	isRepeat := (x.Problem == explain.Redelivered || x.Problem == explain.InputRepeated) && x.Cause == explain.Unexplained
+	return hasLost && (isRepeat && !l.latest || x.Problem == explain.Skipped && l.latest)
+}
+
+// isPauseBeforeCommit reports whether x only says that a program that pauses has asked for records again. That is true, and
+// it can get an entry if the member had not committed yet.
+func isPauseBeforeCommit(x explain.Explanation, events []event.Event) bool {
+	if x.Problem != explain.Redelivered || x.Cause != explain.Repositioned || x.Do != "" || !healthyPrograms[x.Range.Group].pauses {
+		return false
+	}
+	member, at := x.Range.Repeat()
+	return !slices.ContainsFunc(events, func(e event.Event) bool { return e.Kind == event.Commit && e.Member == member && e.At < at })
+}
+
+// wantNoEntry runs why while the programs go on, and counts its other lines in seen.
+func (m *healthyRun) wantNoEntry(meanwhile func(), seen map[string]int) (summary *explain.Summary, text string) {
+	var events []event.Event
+	summary, text = m.summaryOf(explain.Query{Events: func(context.Context) ([]event.Event, []string, error) {
+		defer meanwhile()
+		events = m.ring.Kept()
+		return events, nil, nil
+	}}, 5)
+	for _, x := range slices.Concat(summary.Entries...) {
+		if !m.followsFromLoss(x) && !isPauseBeforeCommit(x, events) {
+			m.t.Errorf("want no entry for this:\n%s\n%s", textOf(m.t, x), text)
+			break
+		}
+	}
+	brief := explain.Brief(summary, false)
+	wantOnlyTheAccount(m.t, brief)
+	seen["claims about commits"] += m.wantTrueCommits(text+brief, events)
 	for _, note := range summary.Unknown {
 		switch {
 		case strings.Contains(note, "do not show their group"):
@@ -227,13 +311,20 @@ func (m *healthyRun) wantNoEntry(meanwhile func(), seen map[string]int) {
 	}
 	seen["answers"]++
 	seen["with records fetched ahead"] += strings.Count(text, "Sent again after a clean stop")
+	return summary, text
 }
 
-// play starts some programs, and then restarts and scales them.
-func (m *healthyRun) play(random *rand.Rand, seen map[string]int) {
+// drawPrograms returns the names of the programs of mixture n. Each program comes first in turn.
+func drawPrograms(random *rand.Rand, n int) []string {
 	names := slices.Sorted(maps.Keys(healthyPrograms))
-	random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	names = names[:2+random.IntN(3)]
+	names[0], names[n%len(names)] = names[n%len(names)], names[0]
+	others := names[1:]
+	random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	return names[:2+random.IntN(3)]
+}
+
+// play starts the named programs, and then restarts and scales them. In the end, the first one loses its offsets.
+func (m *healthyRun) play(random *rand.Rand, names []string, seen map[string]int) {
 	pause := func() { time.Sleep(time.Duration(1500+random.IntN(4000)) * time.Millisecond) }
 	producers, instances, balancers := map[string]func(){}, map[string][]func(){}, map[string]kgo.Opt{}
 	defer func() {
@@ -266,12 +357,22 @@ func (m *healthyRun) play(random *rand.Rand, seen map[string]int) {
 		pause()
 	}
 	pause()
+	m.wantNoEntry(pause, seen) // a timer may not have committed yet
 	for range 2 {
 		for range 3 {
 			change()
 		}
 		m.wantNoEntry(change, seen)
 	}
+	for _, stop := range instances[names[0]] {
+		stop()
+	}
+	instances[names[0]] = nil
+	isQuiet := healthyPrograms[names[0]].inputs[0] == "settings" // with latest, all its deliveries then precede the loss
+	m.loseOffsets(names[0], random.IntN(3) == 0, isQuiet || random.IntN(2) == 0)
+	add(names[0])
+	pause()
+	m.wantNoEntry(pause, seen)
 }
 
 // cleanUp deletes the groups and the topics, and then resets the broker, as tests do.
@@ -279,7 +380,7 @@ func (m *healthyRun) cleanUp() {
 	ctx, admin := m.t.Context(), kadm.NewClient(m.client("kgo"))
 	_, err := admin.DeleteGroups(ctx, slices.Sorted(maps.Keys(healthyPrograms))...) // some have never existed
 	m.must(err)
-	_, err = admin.DeleteTopics(ctx, "input", "outbox", "compacted", "copies", "rare", "mail-retry", "sums")
+	_, err = admin.DeleteTopics(ctx, "input", "outbox", "compacted", "tasks", "settings", "copies", "rare", "mail-retry", "sums")
 	m.must(err)
 	wantOnlyTheAccount(m.t, m.brief())
 	m.must(m.servers[0].Reset(ctx))
@@ -291,10 +392,14 @@ func TestHealthyMixtures(t *testing.T) {
 	for _, n := range sweep.Range(0, *mixtures) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := &healthyRun{stage: newStage(t, 1, nil), processed: map[string]bool{}}
-				if m.play(rand.New(rand.NewPCG(uint64(seed), uint64(n))), seen); len(m.processed) == 0 {
+				m := &healthyRun{stage: newStage(t, 1, briefOffsets), processed: map[string]bool{}, losses: map[string]loss{}}
+				random := rand.New(rand.NewPCG(uint64(seed), uint64(n)))
+				if m.play(random, drawPrograms(random, n), seen); len(m.processed) == 0 {
 					t.Error("no record was processed")
 				}
+				tick() // the counts of two lines are comparable only if nothing is sent between their requests
+				summary, text := m.wantNoEntry(func() {}, seen)
+				seen["repeats in the account"] += wantAllRepeatsCounted(t, summary, text)
 				m.cleanUp()
 			})
 		})

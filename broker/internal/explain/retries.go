@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -54,27 +55,51 @@ const (
 		"The program may have given up on such a record, processed it in the end, or only fetched it ahead"
 )
 
+// never is later than any time.
+const never = math.MaxInt64
+
+// committedPastAt returns by when the group had committed past c.First after that repeat, or never. The commit also counts if it has
+// expired since, or was deleted or undone.
+func (c *candidate) committedPastAt() int64 {
+	at, from := int64(never), c.After.Began.At
+	for _, commit := range history.During(c.in.commits(c.reader.Group), from, never) {
+		if commit.TookEffect() && commit.Offset > c.First {
+			at = commit.At
+			break
+		}
+	}
+	for _, e := range c.in.fetches.Partition(c.in.partition).Commits { // these lack transactions, but outlast the events
+		if e.Group == c.reader.Group && e.End > c.First && e.Last.At >= from {
+			at = min(at, e.Last.At)
+		}
+	}
+	return at
+}
+
+// deliveries returns how often the reader was sent c.First, until it committed past it.
+func (c *candidate) deliveries() int {
+	until := c.committedPastAt()
+	return len(slices.DeleteFunc(readers.Containing(c.reader.Ranges, c.First), func(r *readers.Range) bool { return r.Began.At > until }))
+}
+
 // outcome returns the end of the line for offset c.First: whether the group has committed past that offset, passed it without a commit,
 // or done neither. It returns "" if the reader has no group.
 func (c *candidate) outcome() string {
-	offset := c.reader.Committed // the history of fetches lacks transactions, but outlasts the events
-	if last := history.Last(c.in.commits(c.reader.Group), (*history.Commit).TookEffect); last != nil {
-		offset = last.Offset
-	}
 	switch _, isPassed := c.in.passedAt(c.reader, c.First); {
 	case c.reader.Group == "":
 		return ""
 	case isPassed:
 		return thenPassed
-	case offset > c.First:
+	case c.committedPastAt() != never:
 		return thenCommitted
 	}
 	return ", and has not committed past it"
 }
 
 // findRetries returns the retries among the problems of consumers, in the order in which their attempts ended: a handler that gives
-// up on a record fetches the other partitions once more. rest holds the problems without the seeks of attempts that have ended.
-func findRetries(problems []Explanation) (found []retry, rest []Explanation) {
+// up on a record fetches the other partitions once more. It marks the seeks of attempts that have ended as a habit, so that they are
+// counted, but get no entry.
+func findRetries(problems []Explanation) (found []retry) {
 	repeats, hasEnded := map[string][]*Range{}, map[*Range]bool{}
 	for _, x := range problems {
 		if key := x.Range.reader + x.Range.start(); x.isRetry() {
@@ -84,15 +109,20 @@ func findRetries(problems []Explanation) (found []retry, rest []Explanation) {
 	for _, key := range slices.Sorted(maps.Keys(repeats)) {
 		if same := repeats[key]; 1+len(same) >= minAttempts {
 			c := same[0].from
-			r := retry{Range: same[0], deliveries: len(readers.Containing(c.reader.Ranges, c.First)), outcome: c.outcome()}
+			r := retry{Range: same[0], deliveries: c.deliveries(), outcome: c.outcome()}
 			found = append(found, r)
 			for _, one := range same {
 				hasEnded[one] = r.outcome == thenCommitted || r.outcome == thenPassed
 			}
 		}
 	}
+	for _, x := range problems {
+		if x.Cause == Repositioned && hasEnded[x.Range] {
+			x.Range.habit = fetchedAhead
+		}
+	}
 	slices.SortStableFunc(found, func(a, b retry) int { return cmp.Compare(a.subject.At, b.subject.At) })
-	return found, slices.DeleteFunc(problems, func(x Explanation) bool { return x.Cause == Repositioned && hasEnded[x.Range] })
+	return found
 }
 
 // retryLines returns a printable line for the records of each reader that have the same outcome.

@@ -75,7 +75,7 @@ func summarize(ctx context.Context, client *kgo.Client, q Query, a *Audit) *Summ
 // rank returns the Summary of the problems of a and those in reading.
 func rank(a *Audit, wanted func(*event.Event) bool, reading []Explanation, unknown []string) *Summary {
 	s := &Summary{Recovered: map[string]int{}, Unknown: slices.Compact(slices.Sorted(slices.Values(unknown)))}
-	s.retries, reading = findRetries(reading)
+	s.retries = findRetries(reading)
 	found := a.newest(wanted, s.listRejections(a, wanted), math.MaxInt)
 	found = reword(a.history, mostUrgent(withoutLateCommits(append(found, reading...)), math.MaxInt))
 	slices.SortStableFunc(found, func(x, y Explanation) int { return x.severity() - y.severity() })
