@@ -24,7 +24,6 @@ import (
 //     The commits that wait behind it on the connection get the same error, and are not stored. A client reconnects after
 //     that error, so they could overwrite the newer offsets that it commits then.
 //   - Generation -1 is accepted only while the group has no members.
-//   - Negative offsets, which Kafka stores, are rejected with INVALID_REQUEST.
 //
 // Versions: v2-4 retention time; v6 leader epoch; v7 static members (KIP-345); v8 flexible; v9 GROUP_ID_NOT_FOUND (KIP-848); v10 topic ids (KIP-848).
 func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) error {
