@@ -62,14 +62,16 @@ var layers = map[string][]string{
 		"protocol", "broker/fault", "broker/internal/commits", "broker/internal/connfail", "broker/proxy", "conformance/wire",
 		"broker/internal/decision", "broker/internal/logfetch", "broker/internal/certname", "broker/internal/hostport",
 	},
-	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
-	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
-	"examples":              {"broker"},
+	"broker/brokertest/sim": { // tests only
+		"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup", "internal/clientstyle",
+	},
+	"cmd":      {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
+	"examples": {"broker"},
 
 	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
 	"conformance": {
 		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "protocol/oserr", "protocol/procgroup",
-		"conformance", "internal/latency",
+		"conformance", "internal/latency", "internal/clientstyle",
 	},
 
 	// The parts of oncelog try that start nothing. None imports the package that performs the runs.

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/internal/clientstyle"
 )
 
 const partitionsOfTopic = 3
@@ -91,6 +93,7 @@ type Load struct {
 	options  Options
 	recorder *Recorder
 	names    names
+	style    clientstyle.Style
 
 	writers, pipes, members, followers workGroup
 	copies                             sync.WaitGroup // goroutines that send late copies of requests
@@ -132,7 +135,7 @@ func Start(ctx context.Context, r *Recorder, o Options) (*Load, error) {
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}
-	l := &Load{options: o, recorder: r, names: namesOf(o.Name)}
+	l := &Load{options: o, recorder: r, names: namesOf(o.Name), style: clientstyle.From(ctx)}
 	if l.does(Bank) {
 		l.names.topics = append(l.names.topics, l.names.bank)
 	}
@@ -212,13 +215,17 @@ func (l *Load) client(options ...kgo.Opt) (*kgo.Client, error) {
 }
 
 func (l *Load) baseOptions() []kgo.Opt {
-	return []kgo.Opt{
+	options := []kgo.Opt{
 		kgo.SeedBrokers(l.options.Brokers...),
 		kgo.RetryBackoffFn(func(int) time.Duration { return l.pause(20 * time.Millisecond) }),
 		kgo.RequestRetries(1000), kgo.RetryTimeout(10 * time.Second), kgo.MetadataMinAge(20 * time.Millisecond),
-		kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected(),
+		kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.FetchMaxWait(500 * time.Millisecond), kgo.Dialer(l.dialAgain),
 	}
+	if l.style == clientstyle.Default {
+		options = append(options, kgo.StopProducerOnDataLossDetected())
+	}
+	return options
 }
 
 // dialAgain dials repeatedly, for up to dialTimeout, until a restarting broker is back. Otherwise franz-go would fail

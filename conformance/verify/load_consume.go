@@ -18,7 +18,7 @@ const sessionTimeout = 6 * time.Second
 // member returns the client options for a read_committed member of group that consumes topic, rejoins quickly and does
 // not auto-commit. They include options.
 func (l *Load) member(sess *clientSession, group, topic string, options ...kgo.Opt) []kgo.Opt {
-	return append(slices.Concat(l.baseOptions(), sess.options(l.dialAgain), options),
+	return append(slices.Concat(l.baseOptions(), sess.options(l.dialAgain), options, l.memberStyle(sess, group)),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.HeartbeatInterval(200*time.Millisecond), kgo.SessionTimeout(sessionTimeout), kgo.RebalanceTimeout(5*time.Second),
 		kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()), l.rack(2))
@@ -38,7 +38,7 @@ func (l *Load) rack(i int) kgo.Opt {
 func (l *Load) transform(ctx context.Context, process string) error {
 	return l.sessions(ctx, process, func(name string, sess *clientSession) error {
 		ctx := sess.ctx
-		sess.copies = l.options.copiesTransactions()
+		sess.copies = l.options.copiesTransactions() && !l.pipelineHasTV1()
 		s, err := kgo.NewGroupTransactSession(l.member(sess, l.names.pipe, l.names.transactions,
 			kgo.TransactionalID(l.options.Name+"-"+process), kgo.TransactionTimeout(l.options.TransactionTimeout),
 			kgo.FetchMaxPartitionBytes(16<<10))...)
@@ -140,7 +140,7 @@ func (l *Load) follow(ctx context.Context, process string, isolation kgo.Isolati
 	} else {
 		options = append(options, l.rack(1), kgo.KeepControlRecords())
 	}
-	client, err := l.client(options...)
+	client, err := l.client(append(options, l.versionStyle()...)...)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ func (l *Load) produce(ctx context.Context, process string, perSession int) erro
 	return l.sessions(ctx, process, func(name string, sess *clientSession) error {
 		ctx := sess.ctx
 		sess.copies = true
-		client, err := l.clientOf(sess, kgo.MaxBufferedRecords(100+l.options.Rate))
+		client, err := l.clientOf(sess, append(l.producerStyle(), kgo.MaxBufferedRecords(100+l.options.Rate))...)
 		if err != nil {
 			return err
 		}

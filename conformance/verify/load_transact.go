@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/oncelog/oncelog/internal/clientstyle"
 )
 
 // A transactor is an application with a transactional id. If it has its own partition, its transactions also commit a
@@ -56,7 +57,7 @@ func (t *transactor) usesTV1() bool { return t.tv1 || t.options.TV1 }
 func (t *transactor) clients(sess *clientSession) []kgo.Opt {
 	options := []kgo.Opt{kgo.TransactionalID(t.name), kgo.TransactionTimeout(t.options.TransactionTimeout)}
 	if t.usesTV1() {
-		options = append(options, kgo.MaxVersions(kversion.V3_8_0()))
+		options = append(options, kgo.MaxVersions(t.tv1Versions()))
 	}
 	if t.hasty {
 		options = append(options, kgo.Dialer(sess.dial(t.options.Dial)))
@@ -168,8 +169,8 @@ func (t *transactor) transaction(sess *clientSession, client, reader *kgo.Client
 	}
 	switch {
 	case failed != nil:
-		t.end(ctx, client, session, txn, kgo.TryAbort)
-		return false
+		isAborted := t.end(ctx, client, session, txn, kgo.TryAbort)
+		return isAborted && t.style != clientstyle.Default && ctx.Err() == nil
 	case sess.shouldInject(t.options.Zombies):
 		t.startZombie(sess, client, session, txn)
 		return false

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/internal/clientstyle"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -42,6 +43,7 @@ type workload struct {
 	recreates   bool     // there is a recreator
 	administers bool     // there is an administrator
 	pipelines   bool     // there are producers with five batches in flight from the first one on
+	style       clientstyle.Style
 	mishaps     verify.Mishaps
 }
 
@@ -133,8 +135,21 @@ func planOf(seed uint64) plan {
 	p.epilogue, p.lingering = epilogueOf(seed), lingeringOf(seed)
 	p.slowDownDisk()
 	p.administers, p.pipelines = seed%3 == 0, seed%2 == 1
+	if seed%4 == 2 {
+		p.useStyle([]clientstyle.Style{clientstyle.OldVersions, clientstyle.StaticEager, clientstyle.ServerAssign}[seed/4%3])
+	}
 	p.recreates = !slices.ContainsFunc(p.faults, p.losesEntries) // the ledger does not protect the recreator's topics
 	return p
+}
+
+// useStyle makes the clients behave as those of another library, and gives each of their groups two members.
+func (w *workload) useStyle(s clientstyle.Style) {
+	w.style = s
+	for _, member := range []string{"etl-1", "member-0", "member-1"} {
+		if !slices.Contains(w.clients, member) {
+			w.clients = append(w.clients, member)
+		}
+	}
 }
 
 // planIn returns a simulation plan for the cluster configuration w, with the clients and the schedule of faults drawn from seed.

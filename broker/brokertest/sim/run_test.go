@@ -22,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/brokertest/internal/intercept"
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/internal/clientstyle"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
@@ -254,7 +255,7 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 		cancel()
 		return sides.Wait()
 	}
-	c.load, err = verify.Start(ctx, n.recorder, verify.Options{
+	c.load, err = verify.Start(clientstyle.With(ctx, n.style), n.recorder, verify.Options{
 		Brokers: n.cluster.Addresses(), TransactionTimeout: transactionTimeout, Settle: 15 * time.Second, Seed: n.seed, Name: "sim",
 		Dial: n.dialOutside, Pace: 80, Mishaps: n.mishaps, Shares: n.shares, Lock: recordLock, Upgrades: n.upgrades,
 		Racks: n.clientRacks(), NoDeadLetters: n.seed%5 == 0,
