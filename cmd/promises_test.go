@@ -21,7 +21,7 @@ const (
 // Both pages have this many numbered guarantees. After them, the page of tests has this many named rules.
 const (
 	numberedPromises = 41
-	namedPromises    = 49
+	namedPromises    = 50
 )
 
 // A promise is one numbered guarantee or named rule.
