@@ -31,6 +31,7 @@ type consumeFlags struct {
 	exit        bool
 	uncommitted bool
 	control     bool
+	hasTimeout  bool // --timeout was given
 	recordPrinter
 }
 
@@ -73,6 +74,7 @@ UTF-8, the order of headers, or a header without a value.`,
 				return cli.Usage("--partition cannot be used with --group or --share, because the group assigns the partitions")
 			}
 			f.applyJSONAlias()
+			f.hasTimeout = cmd.Flags().Changed("timeout")
 			if ms, isTime := times.Parse(f.offset, time.Now()); isTime {
 				f.offset = fmt.Sprint("@", ms)
 			}
@@ -202,7 +204,7 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 		return err
 	}
 	out := bufio.NewWriter(a.Out)
-	err = a.WhileResponding(reading, client, func(ctx context.Context) error { return f.poll(ctx, client, group, out, ends) })
+	err = f.whileResponding(reading, a, client, func(ctx context.Context) error { return f.poll(ctx, client, group, out, ends) })
 	if err == nil {
 		err = out.Flush()
 	}
@@ -264,6 +266,15 @@ func finishing(ctx context.Context, a *cli.App) (context.Context, context.Cancel
 		cancel()
 		stop()
 	}
+}
+
+// whileResponding calls read, and ends it once no broker has responded for --timeout. Without --group, the default of that
+// flag does not apply, because scripts rely on a consumer that outlasts any outage.
+func (f *consumeFlags) whileResponding(ctx context.Context, a *cli.App, client *kgo.Client, read func(context.Context) error) error {
+	if f.group == "" && !f.hasTimeout {
+		return read(ctx)
+	}
+	return a.WhileResponding(ctx, client, read)
 }
 
 // poll fetches records and prints them to out until --count or the end offsets in ends (if not nil) are reached, or

@@ -54,7 +54,7 @@ func consumeShared(ctx context.Context, a *cli.App, topics []string, f *consumeF
 		return err
 	}
 	worker := shareconsumer.New(client, f.share, topics)
-	err = a.WhileResponding(ctx, client, func(ctx context.Context) error { return f.pollShared(ctx, a, worker) })
+	err = f.whileResponding(ctx, a, client, func(ctx context.Context) error { return f.pollShared(ctx, a, worker) })
 	leaving, cancel := finishing(ctx, a)
 	defer cancel()
 	_ = worker.Close(leaving) // otherwise the locks end with the connections, and the membership with its timeout

@@ -221,6 +221,9 @@ func runDemos(ctx context.Context, a *cli.App, f *demoFlags, names []string) (er
 			stage.begin()
 		}
 		result, err := demo.Run(ctx, d.Name, f.Options)
+		if hasBegun := result.Took > 0; hasBegun {
+			a.BrokerResponded()
+		}
 		switch {
 		case errors.Is(err, demo.ErrUnsuited):
 			return cli.Usage("%w", err)
