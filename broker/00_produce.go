@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -224,7 +225,7 @@ func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, al
 	var which []int
 	for i := range all {
 		p := &all[i]
-		if p.err != nil || !p.batch.IsTransactional() {
+		if p.err != nil && !p.mayBeSplit(req.Version) || !isTransactional(*p) {
 			continue
 		}
 		if req.TransactionID == nil {
@@ -243,9 +244,15 @@ func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, al
 		return
 	}
 	for i, err := range b.verifyTxns(ctx, batches) {
-		all[which[i]].err = err
-		all[which[i]].verified = batches[i].verification
+		p := &all[which[i]]
+		p.err, p.verified = cmp.Or(p.err, err), batches[i].verification
 	}
+}
+
+// mayBeSplit reports whether p's batch is too large, in a request of TV1. Java's client then sends it again in parts. So it is
+// verified nevertheless, as in Kafka, and its guard keeps a later batch from opening the transaction.
+func (p *producePartition) mayBeSplit(version int16) bool {
+	return version < 12 && errors.Is(p.err, kerr.MessageTooLarge)
 }
 
 // append appends the batches that have no error yet, concurrently, and waits for as many replicas as req.Acks requires.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,7 +27,7 @@ func (s *scene) newSequencer(txn *txnVersions) *sequencer {
 	w := &worker{bareClient: s.newBareClient(), name: "shop", txn: txn}
 	s.Cleanup(w.close)
 	if txn != nil {
-		w.txnID = &w.name
+		w.txnID = new(w.name)
 	}
 	s.must(w.initProducer())
 	s.must(w.addPartition())
@@ -156,7 +157,7 @@ func TestAnUnverifiedBatchIsNotOvertakenOnAnotherConnection(t *testing.T) {
 	})
 }
 
-// Only the batches that can be in flight are rejected. An unknown producer may still begin at any sequence number.
+// Only the batches that can be in flight behind a rejected one are rejected. An unknown producer may still begin at any sequence number.
 func TestAProducerMayGiveUpAFailedBatch(t *testing.T) {
 	missing := kerr.UnknownTopicOrPartition
 	for name, c := range map[string]struct {
@@ -164,7 +165,7 @@ func TestAProducerMayGiveUpAFailedBatch(t *testing.T) {
 		then   func(q *sequencer)
 	}{
 		"it retries the second":  {0, func(q *sequencer) { q.want(missing, 1, 2); q.want(nil, 1, 2, 3) }},
-		"it goes on":             {0, func(q *sequencer) { q.want(missing, 1, 2, 3, 4); q.want(nil, 5) }},
+		"it goes on":             {0, func(q *sequencer) { q.want(missing, 1, 2, 3, 4, 5, 6); q.want(nil, 6) }},
 		"it raises its epoch":    {0, func(q *sequencer) { q.producer.ProducerEpoch++; q.want(nil, 1) }},
 		"it takes another id":    {0, func(q *sequencer) { q.producer.ProducerID++; q.want(nil, 1) }},
 		"it uses another topic":  {0, func(q *sequencer) { q.topic = "t"; q.want(nil, 1) }},
@@ -181,6 +182,41 @@ func TestAProducerMayGiveUpAFailedBatch(t *testing.T) {
 				s.create(1, "later", 1)
 				c.then(q)
 			})
+		})
+	}
+}
+
+// A connection does not learn that its failed batch was stored through another one. If the partition forgets the producer later,
+// the batches that are rejected for that old failure must not be overtaken either.
+func TestAnOldFailureCausesNoGap(t *testing.T) {
+	for behind := range int32(5) {
+		inScene(t, 1, []int32{1}, func(s *scene) {
+			q := s.newSequencer(nil)
+			q.topic = "later"
+			for sequence := range behind + 1 {
+				q.want(kerr.UnknownTopicOrPartition, sequence)
+			}
+			s.create(1, "later", 1) // as if these were stored, and the producer's state had expired
+			next := []int32{behind + 1, behind + 2, behind + 3, behind + 4, behind + 5}
+			q.want(kerr.UnknownTopicOrPartition, next...)
+			q.want(nil, next...)
+		})
+	}
+}
+
+// Java's client splits a batch that is too large, and sends the parts. As on Kafka, a transaction keeps their place.
+func TestATransactionKeepsThePlaceOfABatchThatIsTooLarge(t *testing.T) {
+	for _, kind := range []string{"TV1", "TV1 with v11", "TV2"} {
+		inSceneWith(t, map[string]string{"message.max.bytes": "1000"}, 1, []int32{1}, func(s *scene) {
+			q := s.newSequencer(producerKinds[kind])
+			q.name = strings.Repeat("key", 1000)
+			large := q.request(0)
+			q.name = "shop"
+			if err := q.send(large); err != kerr.MessageTooLarge {
+				t.Fatalf("%s: the large batch gets %v", kind, err)
+			}
+			q.want(kerr.OutOfOrderSequenceNumber, 1)
+			q.want(nil, 0, 1)
 		})
 	}
 }

@@ -10,9 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// maxBehind is how many batches can be in flight behind one of the same producer and partition. Source: KIP-98.
-const maxBehind = 4
-
 // The limits of FailedBatches, in entries of about 100 bytes. No entry is ever dropped to stay within them. The connection is closed
 // after the current response instead, so the batches behind it are never handled, and the client sends all of them again in order.
 const (
@@ -70,12 +67,14 @@ type failedStream struct {
 	Failure
 	newest int32 // the first sequence number of the newest batch: the failed one, or one behind it
 	epoch  int16
-	left   int8 // how many more batches can be in flight behind the failed one
 }
 
-// FailedBatches tracks the batches of one connection that got a retriable error, to recognize those that the client had sent
-// before it saw that error. These are the next four of the same producer, partition and epoch, for as long as their sequence
-// numbers rise. A number that does not rise is a retry, so the client has seen the error, and has chosen its order.
+// FailedBatches tracks the batches of one connection that got a retriable error, to recognize those that the client may have sent
+// before it saw that error. These are the next ones of the same producer, partition and epoch, until one is stored, and for as long
+// as their sequence numbers rise. A number that does not rise is a retry, so the client has seen the error, and has chosen its order.
+//
+// Their number has no limit, although at most five are in flight: the failed batch may have been stored through another
+// connection long ago. The first batch that is rejected in its name is then the one that the next four must not overtake.
 //
 // Only the connection's goroutine may use it. A nil value tracks nothing.
 type FailedBatches struct {
@@ -119,9 +118,9 @@ func (f *FailedBatches) Record(b Batch, code int16, isOwn bool) {
 		if before.IsOutage() && !failure.IsOutage() {
 			failure = before
 		}
-		f.put(b.stream, failedStream{Failure: failure, newest: b.Sequence, epoch: b.Epoch, left: maxBehind})
-	case code != 0 && before.Code != 0 && s.left > 1:
-		s.newest, s.left = b.Sequence, s.left-1
+		f.put(b.stream, failedStream{Failure: failure, newest: b.Sequence, epoch: b.Epoch})
+	case code != 0 && before.Code != 0:
+		s.newest = b.Sequence
 		f.put(b.stream, s)
 	default:
 		if delete(f.streams, b.stream); len(f.streams) == 0 {

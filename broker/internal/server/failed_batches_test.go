@@ -23,7 +23,7 @@ func TestFailedBatchesFindTheFailureBeforeABatch(t *testing.T) {
 		"an error that is final":       {[]int16{tooLarge}, Failure{}},
 		"a busy coordinator":           {[]int16{kerr.ConcurrentTransactions.Code}, Failure{0, kerr.ConcurrentTransactions.Code}},
 		"the fourth behind":            {[]int16{outage, inherited, inherited, inherited}, Failure{0, outage}},
-		"the fifth behind":             {[]int16{outage, inherited, inherited, inherited, inherited}, Failure{}},
+		"the fifth behind":             {[]int16{outage, inherited, inherited, inherited, inherited}, Failure{0, outage}},
 		"the fourth behind another":    {[]int16{outage, outage, inherited, inherited, inherited}, Failure{1, outage}},
 		"a final error in between":     {[]int16{outage, tooLarge}, Failure{0, outage}},
 		"a corrupt batch in between":   {[]int16{outage, corrupt}, Failure{0, outage}},
