@@ -71,6 +71,8 @@ var guideScenarios = map[string][]guideScenario{
 	"isolate node=2 for=10s":          inCluster,
 	"pause node=1 for=5s":             plain,
 
+	"hold-markers api=EndTxn for=200ms times=all": transactional,
+
 	"kill api=EndTxn txid=billing":                       {{cluster: true, txid: "billing"}},
 	"kill api=OffsetCommit group=billing idle=no for=2s": plain,
 	"kill node=0":              {{node: "0", endsAfter: 2 * time.Second}},
