@@ -240,7 +240,7 @@ func TestACommitSurvivesARestartOfItsBroker(t *testing.T) {
 			dev.run("a\n", "produce", "orders")
 			dev.fault("add kill api=OffsetCommit group=billing idle=no for=1s")
 			c := begin(t, fmt.Sprintf("consume orders --group billing -n %s -b %s --timeout %v", count, dev.Bootstrap, hangs))
-			if !c.prints("trying again") {
+			if !c.prints("orders-0 0") { // its commit kills the broker; a note is not certain, because franz-go retries some errors itself
 				return
 			}
 			var rows []admin.LagRow
