@@ -325,7 +325,7 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	case p.err == nil:
 		p.topic.counters.produced(p.batch)
 	case p.isOutOfOrderByOutage():
-		p.err = errBehind(p.behind)
+		p.err = behindError{p.behind}
 	case errors.Is(p.err, replication.ErrGuardGone) && p.partition.Leadership() != p.verified.leadership:
 		p.err = fmt.Errorf("the leader changed while the transaction was verified: %w", kerr.NotLeaderForPartition)
 	case errors.Is(p.err, replication.ErrGuardGone) && req.Version == 11:

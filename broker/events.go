@@ -14,7 +14,6 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
-	"github.com/oncelog/oncelog/txn"
 )
 
 // emitBrokerState emits an event for a change of the broker's state, such as "started".
@@ -156,10 +155,7 @@ func (b *Broker) emitRefused(e *event.Event, err error) {
 	e.Kind = event.Refused
 	e.Code = o.Code
 	e.Reason = o.Reason
-	var translated *txn.Translated
-	if errors.As(err, &translated) {
-		e.RealCode = translated.Was.Code
-	}
+	e.RealCode = realCodeOf(err)
 	access.DescribeDenial(e, err)
 	b.events.Add(e)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication"
+	"github.com/oncelog/oncelog/txn"
 )
 
 // This file keeps the batches of an idempotent producer in order after one of them has got a retriable error (decision 0201).
@@ -21,12 +22,22 @@ import (
 //   - in place of OUT_OF_ORDER_SEQUENCE_NUMBER, if the partition knows the producer and an outage has caused the failure. That
 //     error makes some clients raise their epoch, and store records twice, or abort their transaction.
 
-// errBehindFailure marks the error of a batch that was rejected only because an earlier one has failed.
-var errBehindFailure = errors.New("an earlier batch of this producer has failed, and must be stored first")
+// A behindError is the error of a batch that was rejected only because an earlier one has failed. It has that one's code and cause.
+type behindError struct{ server.Failure }
 
-// errBehind returns the error for a batch that is in flight behind f.
-func errBehind(f server.Failure) error {
-	return fmt.Errorf("%w (sequence number %d): %w", errBehindFailure, f.Sequence, kerr.ErrorForCode(f.Code))
+func (e behindError) Error() string {
+	return fmt.Sprintf("an earlier batch of this producer (sequence number %d) has failed here: %s: %v", e.Sequence, e.Reason, e.Unwrap())
+}
+
+func (e behindError) Unwrap() error { return kerr.ErrorForCode(e.Code) }
+
+// realCodeOf returns the error code of the transaction coordinator that has caused err, if the client gets another one, or else 0.
+func realCodeOf(err error) int16 {
+	if translated, ok := errors.AsType[*txn.Translated](err); ok {
+		return translated.Was.Code
+	}
+	behind, _ := errors.AsType[behindError](err)
+	return behind.RealCode
 }
 
 // identity returns the identity of p's batch. ok is false if it has no header, or its producer is not idempotent.
@@ -57,8 +68,14 @@ func recordFailures(failed *server.FailedBatches, all []producePartition) {
 		if p.err == nil && failed.IsEmpty() {
 			continue
 		}
-		if batch, ok := p.identity(); ok {
-			failed.Record(batch, protocol.Code(p.err), !errors.Is(p.err, errBehindFailure))
+		batch, isIdempotent := p.identity()
+		_, isBehind := errors.AsType[behindError](p.err)
+		switch {
+		case !isIdempotent:
+		case !isBehind && server.IsRetriable(protocol.Code(p.err)):
+			failed.Fail(batch, server.NewFailure(batch.Sequence, p.err, realCodeOf(p.err)))
+		default:
+			failed.Finish(batch, p.err == nil)
 		}
 	}
 }
@@ -75,7 +92,7 @@ func (p *producePartition) checkOrder() (leaderEpoch int32, err error) {
 	}
 	leaderEpoch = max(p.partition.Leadership().Epoch, 1)
 	if !knowsProducer(p.partition, p.batch.ProducerID()) {
-		return 0, errBehind(earlier)
+		return 0, behindError{earlier}
 	}
 	return leaderEpoch, nil
 }

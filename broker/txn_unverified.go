@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// maxUnverified limits the entries of unverifiedBatches, which have about 200 bytes each. The oldest one is dropped first.
-const maxUnverified = 1 << 16
+// maxUnverified limits the entries of unverifiedBatches, which have at most about 400 bytes each. The oldest one is dropped first.
+const maxUnverified = 1 << 15
 
 // unverifiedBatches keeps the lowest sequence number of a transaction whose verification could not be completed, for each producer
 // that its partition does not know. No later batch may then be stored first, even if it comes on another connection.
@@ -46,8 +46,7 @@ func (t *txnBatch) unverifiedKey() unverifiedKey {
 // or the zero value. A failure is kept for maxTimeout, the longest time of a transaction, or until its batch is verified or rejected.
 // After a verification, the partition's guard keeps the sequence number.
 func (u *unverifiedBatches) record(t *txnBatch, err error, maxTimeout time.Duration) (earlier server.Failure) {
-	code := protocol.Code(err)
-	mustKeep := server.IsRetriable(code) && !knowsProducer(t.log(), t.producerID)
+	mustKeep := server.IsRetriable(protocol.Code(err)) && !knowsProducer(t.log(), t.producerID)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.batches == nil && !mustKeep {
@@ -63,7 +62,7 @@ func (u *unverifiedBatches) record(t *txnBatch, err error, maxTimeout time.Durat
 		}
 	}
 	if mustKeep {
-		u.batches.Add(key, unverifiedBatch{server.Failure{Sequence: t.firstSequence, Code: code}, now.Add(maxTimeout)})
+		u.batches.Add(key, unverifiedBatch{server.NewFailure(t.firstSequence, err, realCodeOf(err)), now.Add(maxTimeout)})
 	} else {
 		u.batches.Remove(key)
 	}

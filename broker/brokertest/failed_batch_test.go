@@ -186,6 +186,33 @@ func TestAProducerMayGiveUpAFailedBatch(t *testing.T) {
 	}
 }
 
+// Java's client can send a new batch after the retry of the first failed one, before it has seen the error of the second.
+func TestANewBatchBehindARetryGetsTheErrorToo(t *testing.T) {
+	inScene(t, 1, []int32{1}, func(s *scene) {
+		q := s.newSequencer(nil)
+		q.topic = "later"
+		q.want(kerr.UnknownTopicOrPartition, 0, 1)
+		s.create(1, "later", 1)
+		q.want(nil, 0)
+		q.want(kerr.UnknownTopicOrPartition, 2)
+		q.want(nil, 1, 2)
+		q.want(kerr.OutOfOrderSequenceNumber, 4)
+	})
+}
+
+// oncelog why gives a batch behind a failed one the cause of that one, although NOT_ENOUGH_REPLICAS suggests another.
+func TestABatchBehindAFailedOneHasItsCause(t *testing.T) {
+	inOutageScene(t, "no coordinator", func(s *scene) {
+		q := s.newSequencer(&tv1)
+		failure := outages["no coordinator"].fail(q, 0)
+		q.want(failure, 1)
+		q.reconnected().want(failure, 1)
+		if _, why := s.explanation(); !strings.Contains(why, "coordinator") || strings.Contains(why, "too few replicas") {
+			s.Errorf("oncelog why prints:\n%s", why)
+		}
+	})
+}
+
 // A connection does not learn that its failed batch was stored through another one. If the partition forgets the producer later,
 // the batches that are rejected for that old failure must not be overtaken either.
 func TestAnOldFailureCausesNoGap(t *testing.T) {

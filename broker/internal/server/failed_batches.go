@@ -5,16 +5,19 @@ import (
 	"errors"
 	"hash/maphash"
 	"math"
+	"strings"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/protocol"
 )
 
-// The limits of FailedBatches, in entries of about 100 bytes. No entry is ever dropped to stay within them. The connection is closed
+// The limits of FailedBatches, in entries of at most about 300 bytes. No entry is ever dropped to stay within them. The connection is closed
 // after the current response instead, so the batches behind it are never handled, and the client sends all of them again in order.
 const (
 	maxFailedPerConn   = 1 << 14
-	maxFailedPerServer = 1 << 18 // above this, a connection may have only minFailedPerConn
+	maxFailedPerServer = 1 << 17 // above this, a connection may have only minFailedPerConn
 	minFailedPerConn   = 32
 )
 
@@ -44,8 +47,18 @@ func NewBatch(topic string, topicID [16]byte, partition int32, producerID int64,
 
 // A Failure is a batch that got a retriable error.
 type Failure struct {
-	Sequence int32 // of its first record
-	Code     int16 // 0 if there is no failure
+	Sequence int32  // of its first record
+	Code     int16  // 0 if there is no failure
+	RealCode int16  // the transaction coordinator's error, if the client got another one
+	Reason   string // at most about maxReason bytes
+}
+
+const maxReason = 160
+
+// NewFailure returns the failure of the batch with the given first sequence number.
+func NewFailure(sequence int32, err error, realCode int16) Failure {
+	outcome := protocol.OutcomeOf(err)
+	return Failure{sequence, outcome.Code, realCode, strings.Clone(protocol.Shorten(outcome.Reason, maxReason))}
 }
 
 // IsOutage reports whether the cause was the state of the cluster, and not the batch itself.
@@ -70,8 +83,8 @@ type failedStream struct {
 }
 
 // FailedBatches tracks the batches of one connection that got a retriable error, to recognize those that the client may have sent
-// before it saw that error. These are the next ones of the same producer, partition and epoch, until one is stored, and for as long
-// as their sequence numbers rise. A number that does not rise is a retry, so the client has seen the error, and has chosen its order.
+// before it saw that error. These are the next ones of the same producer, partition and epoch, for as long as their sequence numbers
+// rise, and until the newest one is stored. A number that does not rise is a retry, for which the client has chosen its order.
 //
 // Their number has no limit, although at most five are in flight: the failed batch may have been stored through another
 // connection long ago. The first batch that is rejected in its name is then the one that the next four must not overtake.
@@ -105,23 +118,30 @@ func (f *FailedBatches) Before(b Batch) Failure {
 	return Failure{}
 }
 
-// Record notes the error code of the response to b, which is 0 if b was stored. isOwn is false if b got that error only
-// because of an earlier failure.
-func (f *FailedBatches) Record(b Batch, code int16, isOwn bool) {
+// Fail notes that b has got a retriable error of its own.
+func (f *FailedBatches) Fail(b Batch, failure Failure) {
 	if f == nil {
 		return
 	}
-	before, s := f.Before(b), f.streams[b.stream]
+	if before := f.Before(b); before.IsOutage() && !failure.IsOutage() {
+		failure = before
+	}
+	f.put(b.stream, failedStream{Failure: failure, newest: b.Sequence, epoch: b.Epoch})
+}
+
+// Finish notes any other outcome of b: it was stored, or it got an error that is final, or the error of an earlier batch.
+func (f *FailedBatches) Finish(b Batch, isStored bool) {
+	if f.IsEmpty() {
+		return
+	}
+	s, exists := f.streams[b.stream]
 	switch {
-	case isOwn && IsRetriable(code):
-		failure := Failure{Sequence: b.Sequence, Code: code}
-		if before.IsOutage() && !failure.IsOutage() {
-			failure = before
-		}
-		f.put(b.stream, failedStream{Failure: failure, newest: b.Sequence, epoch: b.Epoch})
-	case code != 0 && before.Code != 0:
+	case !exists:
+	case !isStored && f.Before(b).Code != 0:
 		s.newest = b.Sequence
 		f.put(b.stream, s)
+	case isStored && s.epoch == b.Epoch && IsAfter(s.newest, b.Sequence):
+		// Later batches have failed too, and a new one can be in flight behind those.
 	default:
 		if delete(f.streams, b.stream); len(f.streams) == 0 {
 			f.release()

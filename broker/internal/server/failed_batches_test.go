@@ -14,6 +14,7 @@ func batchAt(partition int, sequence int32) Batch {
 // Each case records the responses to the batches 0, 1 and so on, and then asks which failure the next one follows.
 func TestFailedBatchesFindTheFailureBeforeABatch(t *testing.T) {
 	outage, corrupt, tooLarge := kerr.NotEnoughReplicas.Code, kerr.CorruptMessage.Code, kerr.MessageTooLarge.Code
+	busy := kerr.ConcurrentTransactions.Code
 	const inherited = -2 // the batch got the error of an earlier one
 	for name, c := range map[string]struct {
 		codes []int16
@@ -21,21 +22,21 @@ func TestFailedBatchesFindTheFailureBeforeABatch(t *testing.T) {
 	}{
 		"no failure":                   {[]int16{0, 0}, Failure{}},
 		"an error that is final":       {[]int16{tooLarge}, Failure{}},
-		"a busy coordinator":           {[]int16{kerr.ConcurrentTransactions.Code}, Failure{0, kerr.ConcurrentTransactions.Code}},
-		"the fourth behind":            {[]int16{outage, inherited, inherited, inherited}, Failure{0, outage}},
-		"the fifth behind":             {[]int16{outage, inherited, inherited, inherited, inherited}, Failure{0, outage}},
-		"the fourth behind another":    {[]int16{outage, outage, inherited, inherited, inherited}, Failure{1, outage}},
-		"a final error in between":     {[]int16{outage, tooLarge}, Failure{0, outage}},
-		"a corrupt batch in between":   {[]int16{outage, corrupt}, Failure{0, outage}},
-		"an outage after a corruption": {[]int16{corrupt, outage}, Failure{1, outage}},
+		"a busy coordinator":           {[]int16{busy}, Failure{Sequence: 0, Code: busy}},
+		"the fourth behind":            {[]int16{outage, inherited, inherited, inherited}, Failure{Sequence: 0, Code: outage}},
+		"the fifth behind":             {[]int16{outage, inherited, inherited, inherited, inherited}, Failure{Sequence: 0, Code: outage}},
+		"the fourth behind another":    {[]int16{outage, outage, inherited, inherited, inherited}, Failure{Sequence: 1, Code: outage}},
+		"a final error in between":     {[]int16{outage, tooLarge}, Failure{Sequence: 0, Code: outage}},
+		"a corrupt batch in between":   {[]int16{outage, corrupt}, Failure{Sequence: 0, Code: outage}},
+		"an outage after a corruption": {[]int16{corrupt, outage}, Failure{Sequence: 1, Code: outage}},
 		"the failed one was stored":    {[]int16{kerr.RequestTimedOut.Code, 0}, Failure{}},
 	} {
 		f := &FailedBatches{total: new(atomic.Int64)}
 		for sequence, code := range c.codes {
-			if b := batchAt(0, int32(sequence)); code == inherited {
-				f.Record(b, f.Before(b).Code, false)
+			if b := batchAt(0, int32(sequence)); code != inherited && IsRetriable(code) {
+				f.Fail(b, Failure{Sequence: b.Sequence, Code: code})
 			} else {
-				f.Record(b, code, true)
+				f.Finish(b, code == 0)
 			}
 		}
 		if got := f.Before(batchAt(0, int32(len(c.codes)))); got != c.want || f.IsEmpty() != (c.want == Failure{}) {
@@ -49,7 +50,7 @@ func TestFailedBatchesOfAllConnectionsHaveALimit(t *testing.T) {
 	connect := func(partitions int) *FailedBatches {
 		f := &FailedBatches{total: total}
 		for partition := range partitions {
-			f.Record(batchAt(partition, 0), kerr.NotEnoughReplicas.Code, true)
+			f.Fail(batchAt(partition, 0), Failure{Code: kerr.NotEnoughReplicas.Code})
 		}
 		return f
 	}
@@ -64,7 +65,7 @@ func TestFailedBatchesOfAllConnectionsHaveALimit(t *testing.T) {
 		t.Errorf("above the limit, a small connection gets %v, and a large one %v", small.checkLimits(), large.checkLimits())
 	}
 	for partition := range maxFailedPerConn {
-		first.Record(batchAt(partition, 0), 0, true)
+		first.Finish(batchAt(partition, 0), true)
 	}
 	if err := large.checkLimits(); err != nil {
 		t.Errorf("after the retries of another connection have succeeded: %v", err)
