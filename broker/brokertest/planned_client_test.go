@@ -35,6 +35,7 @@ type bareClient struct {
 	conns   map[string]net.Conn    // by address
 	routes  map[destination]string // addresses
 	lookups int                    // selects the seed for the next lookup
+	sent    int32                  // the newest correlation id
 }
 
 // A destination is the leader of a topic's partition 0, or the coordinator of a group or a transactional id.
@@ -141,7 +142,8 @@ func (c *bareClient) exchange(address string, requests ...kmsg.Request) (respons
 	}
 	var frames []byte
 	for _, request := range requests {
-		frames = append(frames, kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)...)
+		c.sent++
+		frames = append(frames, kmsg.NewRequestFormatter().AppendRequest(nil, request, c.sent)...)
 	}
 	if err = conn.SetDeadline(time.Now().Add(retryTime)); err == nil {
 		_, err = conn.Write(frames)
