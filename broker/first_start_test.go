@@ -12,7 +12,7 @@ import (
 )
 
 // A broker with a new data directory waits for exactly six consecutive disk syncs from its start until it acknowledges
-// its first record. See docs/internals/decisions/0103.
+// its first record. See decision 0103.
 func TestFirstRecordWaitsSixTimesForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, network, began := vfs.NewErr(vfs.NewMem()), memnet.New(), time.Now()

@@ -3,7 +3,7 @@ package broker
 import "github.com/oncelog/oncelog/replication"
 
 // A diskAge distinguishes the partitions that this broker may have had on an earlier disk from those that are newer
-// than its disk (docs/internals/decisions/0209-new-disks.md). With the zero value, every partition may be older.
+// than its disk (decision 0209). With the zero value, every partition may be older.
 type diskAge struct {
 	older    map[replication.PartitionID]uint64 // the older partitions, each with a bound of the terms that it had used
 	complete bool                               // no other partition is older

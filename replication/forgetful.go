@@ -15,7 +15,7 @@ import (
 // A replica is forgetful if it may have lost entries that it confirmed, or votes that it
 // gave: the power failed before its writes were synced, its disk was replaced, its directory
 // was removed, or it joins a group of which it may have been a member before. All other
-// replicas are intact. One rule covers every cause (docs/internals/decisions/0206-forgetful.md):
+// replicas are intact. One rule covers every cause (decision 0206):
 //
 //  1. It rejects appends until other voters have reported their terms, so it cannot help a deposed leader to a
 //     majority. forgetful_decision.go decides whose responses suffice.

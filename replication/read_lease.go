@@ -15,7 +15,7 @@ import (
 // serve until readLeaseTime after the request.
 //
 // Only readers cause such requests, so a partition without readers on followers costs nothing. read_lease_call.go
-// contains the call and the leader's part (docs/internals/decisions/0208-follower-reads.md).
+// contains the call and the leader's part (decision 0208).
 
 const (
 	// ReadLeaseCheck is how often a reader that waits at a follower must call CheckReadLease.

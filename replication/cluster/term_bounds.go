@@ -9,7 +9,7 @@ import (
 )
 
 // Only the replicas of a partition store its Raft term, which clients see as the leader epoch. If they lose it, the
-// partition continues above a bound that follows from the metadata log (docs/internals/decisions/0209-new-disks.md).
+// partition continues above a bound that follows from the metadata log (decision 0209).
 
 // termAllowance is the number of terms by which a partition's bound rises with its creation, with each of its unclean
 // recoveries, and with each start of a broker.

@@ -77,7 +77,7 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 }
 
 // unusedSinceLoss returns the partitions that have lost their only replica, and have had no record since. Like new
-// ones, they need no directory before their first record (docs/internals/decisions/0207-first-use.md).
+// ones, they need no directory before their first record (decision 0207).
 func (n *nemesis) unusedSinceLoss(ctx context.Context, states map[partition]state) (map[partition]bool, error) {
 	unused := map[partition]bool{}
 	for _, p := range n.ledger.emptied {
