@@ -128,3 +128,30 @@ func TestAChangeWithoutAResponseMayHaveBeenMade(t *testing.T) {
 		})
 	}
 }
+
+// A command names the missing response also if it exits with 1, and takes no closed connection for a missing login.
+func TestACommandNamesTheMissingResponse(t *testing.T) {
+	long(t)
+	t.Parallel()
+	const changed, users = "; the change may have been made", "AlterUserSCRAMCredentials"
+	for _, c := range []struct {
+		line, rule, want string
+		exit             int
+	}{
+		{"topic create new", "api=CreateTopics", "CreateTopics" + changed, cli.ExitUnreachable},
+		{"group delete billing", "api=DeleteGroups", "DeleteGroups" + changed, cli.ExitUnreachable},
+		{"user create alice", "api=AlterUserScramCredentials then=hang", users + changed, cli.ExitFailed},
+		{"user delete bob", "api=AlterUserScramCredentials then=hang", users + changed, cli.ExitFailed},
+		{"group members billing", "api=DescribeGroups then=hang", "DescribeGroups; see", cli.ExitFailed},
+	} {
+		t.Run(c.line, func(t *testing.T) {
+			t.Parallel()
+			dev := changingCommand{before: []string{"group seek billing orders", "user create bob"}}.startFor(t)
+			dev.fault("add lose-response times=all " + c.rule)
+			exit, _, errOut := execute(t, "secret\n", append(strings.Fields(c.line), "-b", dev.Bootstrap, "--timeout", "5s")...)
+			if want := "did not respond to " + c.want; exit != c.exit || !strings.Contains(errOut, want) || strings.Contains(errOut, "SASL") {
+				t.Errorf("exit %d, %s\nwant exit %d and %q, and no word of SASL", exit, errOut, c.exit, want)
+			}
+		})
+	}
+}

@@ -196,14 +196,14 @@ func lagRows(g *kadm.DescribedGroupLag) (rows []LagRow) {
 // every broker supports.
 func describeError(ctx context.Context, admin *kadm.Client, group string, err error) error {
 	if cli.IsTransient(err) { // no broker lists a group that has no coordinator
-		return cli.Failed(cli.ExitFailed, "describe %s: %w", group, err)
+		return cli.RequestFailed("describe %s: %w", group, err)
 	}
 	if listed, failure := admin.ListGroups(ctx); failure == nil {
 		if _, exists := listed[group]; !exists {
 			return cli.Failed(cli.ExitFailed, "%s", cli.NoSuch("group", group, listed.Groups()))
 		}
 	}
-	return cli.Failed(cli.ExitFailed, "describe %s: %w", group, err)
+	return cli.RequestFailed("describe %s: %w", group, err)
 }
 
 // refusedAs returns refusal if err is a Kafka error code from the broker, other than an authorization error. It returns
@@ -229,7 +229,7 @@ func groupDelete(a *cli.App) *cobra.Command {
 					result.Err = errNoResult
 				}
 				if result.Err != nil {
-					return cli.Failed(cli.ExitFailed, "delete %s: %w", group, result.Err)
+					return cli.RequestFailed("delete %s: %w", group, result.Err)
 				}
 				return nil
 			})

@@ -71,7 +71,7 @@ func abortHanging(ctx context.Context, a *cli.App, admin *kadm.Client, where str
 				"to abort it on all partitions: oncelog txn abort %s", first, where, t.ID, shell.Argument(t.ID))
 		}
 		if err := t.Abort(ctx, admin); err != nil {
-			return cli.Failed(cli.ExitFailed, "abort on %s: %w", where, err)
+			return cli.RequestFailed("abort on %s: %w", where, err)
 		}
 		fmt.Fprintf(a.Err, "aborted on %s: the transaction of producer id %d epoch %d from offset %d on\n",
 			where, t.ProducerID, t.ProducerEpoch, first)

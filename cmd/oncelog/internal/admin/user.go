@@ -67,7 +67,7 @@ func StoreUser(ctx context.Context, admin *kadm.Client, user, password string, i
 	for _, name := range mechanisms {
 		change := kadm.UpsertSCRAM{User: user, Mechanism: SCRAMMechanisms[strings.ToUpper(name)], Iterations: iterations, Password: password}
 		if err := alterUser(ctx, admin, nil, []kadm.UpsertSCRAM{change}); err != nil {
-			return cli.Failed(cli.ExitFailed, "create user %s: %w", user, err)
+			return cli.RequestFailed("create user %s: %w", user, err)
 		}
 	}
 	return nil
@@ -157,7 +157,7 @@ func userDelete(a *cli.App) *cobra.Command {
 				}
 				for _, c := range slices.Clone(user.CredInfos) {
 					if err := deleteCredential(ctx, a, admin, kadm.DeleteSCRAM{User: name, Mechanism: c.Mechanism}); err != nil {
-						return cli.Failed(cli.ExitFailed, "delete user %s: %w", name, err)
+						return cli.RequestFailed("delete user %s: %w", name, err)
 					}
 				}
 				return nil

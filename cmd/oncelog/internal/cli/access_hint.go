@@ -12,6 +12,15 @@ import (
 
 const skipCheck = "; for a test, --tls-insecure skips the check"
 
+// explainAccess returns the text of err, and the advice of accessHint. If a connection ends at its first request, franz-go
+// guesses that TLS or a login is missing. That guess is left out once Dial has shown that a broker accepts the client.
+func (a *App) explainAccess(err error) (text, hint string) {
+	if ended, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok && a.reached.Load() != nil {
+		return strings.ReplaceAll(err.Error(), ended.Error(), "the broker closed the connection"), ""
+	}
+	return err.Error(), accessHint(err)
+}
+
 // accessHint returns advice for the user if err shows that a broker was reached but TLS or the login failed. It returns
 // "" for other errors.
 func accessHint(err error) string {

@@ -53,6 +53,17 @@ func Failed(code int, format string, args ...any) error {
 	return &exitError{code, fmt.Errorf(format, args...)}
 }
 
+// A requestError is the error of a request to the brokers of -b, without advice of its own.
+type requestError struct{ error }
+
+func (e requestError) Unwrap() error { return e.error }
+
+// RequestFailed returns a formatted error with exit code ExitFailed, for a failed request to the brokers of -b. If it wraps
+// a timeout or a network error, Report adds which response is missing.
+func RequestFailed(format string, args ...any) error {
+	return &exitError{ExitFailed, requestError{fmt.Errorf(format, args...)}}
+}
+
 // Report prints err, if any, on standard error with advice on connection problems, and returns the exit code for it. It
 // prints nothing for an interrupt.
 func (a *App) Report(ctx context.Context, err error) int {
@@ -63,21 +74,25 @@ func (a *App) Report(ctx context.Context, err error) int {
 	if code == ExitInterrupted {
 		return code
 	}
+	text, hint := a.explainAccess(err)
 	// The error may quote names that clients have chosen.
-	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(event.TodaysNames(err.Error()), a.Args)))
+	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(event.TodaysNames(text), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hasAdvice := errors.As(err, &exit) && !errors.Is(err, errNoBroker) || errors.Is(err, serde.ErrNoAnswer)
-	isLeaderless := errors.As(err, new(leaders.MissingError))   // the cluster has responded
-	hint, afterResponse := accessHint(err), a.responseHint(err) // before the requests of advertisedHint take time
+	needsAdvice := code == ExitUnreachable && !hasAdvice
+	lacksResponse := needsAdvice || errors.As(err, new(requestError)) && isNoResponse(err)
+	isLeaderless := errors.As(err, new(leaders.MissingError)) // the cluster has responded
+	afterResponse := a.responseHint(err)                      // before the requests of advertisedHint take time
 	if (code == ExitUnreachable || a.dials.failed.Load()) && !errors.Is(err, errAdvertised) && !isLeaderless {
 		hint = cmp.Or(protocol.Printable(a.advertisedHint(ctx)), hint)
 	}
 	switch {
 	case hint != "":
 		fmt.Fprintf(a.Err, "  %s\n", hint)
-	case code != ExitUnreachable, hasAdvice, isLeaderless, !a.triedBrokers.Load():
+	case !lacksResponse, isLeaderless, !a.triedBrokers.Load():
 	case afterResponse != "":
 		fmt.Fprintf(a.Err, "  %s\n", protocol.Printable(afterResponse))
+	case !needsAdvice:
 	case a.triedConsole(context.WithoutCancel(ctx)):
 		fmt.Fprintf(a.Err, "  %s is the console of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",
 			a.Client.Brokers[0])
@@ -130,12 +145,17 @@ func ExitCode(ctx context.Context, err error) int {
 		return ExitInterrupted
 	}
 	switch {
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF), errors.Is(err, kgo.ErrRecordTimeout), isNetworkError(err):
+	case isNoResponse(err):
 		return ExitUnreachable
 	case strings.HasPrefix(err.Error(), "unknown command"), strings.HasPrefix(err.Error(), "required flag"), wrongPath(err):
 		return ExitUsage
 	}
 	return ExitFailed
+}
+
+// isNoResponse reports whether err is a timeout or a network error.
+func isNoResponse(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.Is(err, kgo.ErrRecordTimeout) || isNetworkError(err)
 }
 
 // isNetworkError reports whether err comes from a connection or a DNS lookup. A test for net.Error would not do,
