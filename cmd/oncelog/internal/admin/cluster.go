@@ -57,7 +57,7 @@ type ClusterStatus struct {
 	Quorum          string   `json:"quorum_error,omitempty"`
 	Leaderless      []string `json:"without_leader"`
 	UnderReplicated []string `json:"under_replicated"`
-	// Silent lists the brokers that did not respond to this command. Their replicas count as not in sync.
+	// Silent lists the brokers that did not respond to this command, or returned an error. Their replicas count as not in sync.
 	Silent []int32 `json:"not_responding,omitempty"`
 	// WithoutMajority and TwoReplicas, which lists topics, are set only for a cluster of oncelog.
 	WithoutMajority []why.Stopped `json:"without_majority,omitempty"`
@@ -219,7 +219,7 @@ func printStatus(a *cli.App, s ClusterStatus) error {
 	_, err := fmt.Fprintf(a.Out, "\ncluster %s, %d partitions\nwithout leader: %s\nunder-replicated: %s\n%s",
 		s.ClusterID, s.Partitions, someOf(s.Leaderless), someOf(s.UnderReplicated), s.majorityLines())
 	if err == nil && len(s.Silent) > 0 {
-		_, err = fmt.Fprintf(a.Out, "brokers %v did not respond, so their partitions count as under-replicated\n", s.Silent)
+		_, err = fmt.Fprintf(a.Out, "brokers %v did not respond or returned an error, so their partitions count as under-replicated\n", s.Silent)
 	}
 	if err == nil && s.Quorum != "" {
 		_, err = fmt.Fprintf(a.Out, "the quorum is unknown: %s\n", s.Quorum)

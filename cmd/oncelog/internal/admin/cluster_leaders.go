@@ -25,7 +25,8 @@ type partitionName struct {
 type brokerViews map[int32]map[partitionName]kmsg.MetadataResponseTopicPartition
 
 // fetchBrokerViews requests the metadata of all topics from each broker concurrently. Brokers that do not respond are
-// missing from the result.
+// missing from the result. So are those that return an error for a topic, whose partitions would seem to have no leader.
+// A listing of all topics has no such error for a missing permission or leader.
 func fetchBrokerViews(ctx context.Context, client *kgo.Client, brokers []int32) brokerViews {
 	var mu sync.Mutex
 	var requests sync.WaitGroup
@@ -34,7 +35,7 @@ func fetchBrokerViews(ctx context.Context, client *kgo.Client, brokers []int32) 
 		requests.Go(func() {
 			resp, err := clients.Metadata(ctx, client.Broker(int(id)), kmsg.NewPtrMetadataRequest())
 			if err != nil || slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != 0 }) {
-				return // status lists the brokers that did not respond
+				return // status lists these brokers
 			}
 			view := map[partitionName]kmsg.MetadataResponseTopicPartition{}
 			for _, topic := range resp.Topics {
