@@ -177,7 +177,6 @@ func TestCommandsSurviveARestartOfTheirBroker(t *testing.T) {
 	for _, c := range l.producers {
 		c.write("meanwhile")
 	}
-	l.member.prints("trying again") // at its next heartbeat; all others send their requests sooner
 	dev = startBroker()
 
 	dev.run("after\n", "produce", "orders")
@@ -207,6 +206,25 @@ func TestCommandsSurviveARestartOfTheirBroker(t *testing.T) {
 	}
 	if got := l.member.out.String(); got != "orders-0 0  before\norders-0 1  after\n" {
 		t.Errorf("the member of a group printed %q", got)
+	}
+}
+
+// A member that has found its coordinator unreachable joins its group again. franz-go first repeats the heartbeat for a time
+// that varies, so no command with a short limit, such as monitor, can share this outage.
+func TestAMemberJoinsAgainAfterAFailedHeartbeat(t *testing.T) {
+	t.Parallel()
+	startBroker := restartable(t)
+	dev := startBroker()
+	dev.run("before\n", "produce", "orders")
+	c := begin(t, fmt.Sprintf("consume orders --group billing -n 2 -b %s --timeout %v", dev.Bootstrap, hangs))
+	c.prints("before")
+	dev.run("", "wait", "group", "billing", "--topic", "orders", "--timeout", hangs.String())
+	dev.kill()
+	c.prints("trying again") // certain, because the broker stays down until franz-go has used up its retries
+	startBroker().run("after\n", "produce", "orders")
+	c.prints("after")
+	if c.exits(cli.ExitOK); c.out.String() != "orders-0 0  before\norders-0 1  after\n" {
+		t.Error(c)
 	}
 }
 
