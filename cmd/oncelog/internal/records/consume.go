@@ -53,6 +53,9 @@ With --share, the command is a worker of a share group: it accepts records once 
 printed. The group decides which records it gets. --offset start or end changes where a
 new group begins, by default at the end.
 
+Without --group, the default of --timeout applies only to the start: the command then outlasts
+any outage of its brokers, unless you pass --timeout.
+
 -o json prints JSON objects, as --json does.
 
 --format: %t topic, %p partition, %o offset, %T timestamp in ms, %k key,
