@@ -32,9 +32,9 @@ func (c changer) withEachError(line, api, code string, check func(rule string, e
 // If any one request of a command that reads fails, the command prints its usual result, fails, or says what is not known.
 func TestAFailedReadIsNoEmptyResult(t *testing.T) {
 	t.Parallel()
-	dev := changingCommand{line: "orders", dev: aclsWithoutLogin, before: []string{
+	setup := changingCommand{line: "orders", dev: aclsWithoutLogin, before: []string{
 		"produce orders", "group seek billing orders", "produce orders --txn pay --hang", "user create bob", "acl add bob read topic:orders",
-	}}.startFor(t)
+	}}
 	for line, apis := range sweep.Map("cluster status", map[string]string{
 		"topic list":          "Metadata",
 		"topic config orders": "DescribeConfigs",
@@ -49,6 +49,7 @@ func TestAFailedReadIsNoEmptyResult(t *testing.T) {
 
 		"consume orders -e -o 2020-01-01": "ListOffsets",
 	}) {
+		dev := setup.startFor(t) // for each line, because the open transaction times out after 40 s
 		usualExit, usual, usualNotes := execute(t, "", append(strings.Fields(line), "-b", dev.Bootstrap)...)
 		if usualExit != cli.ExitOK {
 			t.Fatalf("%s: exit %d, %s", line, usualExit, usualNotes)
