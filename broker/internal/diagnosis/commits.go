@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -36,12 +37,36 @@ func (f *facts) advanceAfterEvents(p progress.Place, commits []fetching.Entry) (
 	return at
 }
 
+// consumerLookups returns the group's lookups after which their client has fetched, or has yet to fetch what it was assigned. The others
+// are those of tools, such as an earlier diagnosis, and can come long after the consumer has begun anew.
+func (f *facts) consumerLookups(entries *fetching.PartitionHistory) (lookups []fetching.Entry) {
+	readsUntil := map[string]int64{} // by client id
+	for _, r := range entries.Ranges {
+		readsUntil[r.Client] = max(readsUntil[r.Client], r.Last.At)
+	}
+	for _, a := range entries.Assignments {
+		if a.Group == f.name && a.Began.At > readsUntil[a.Client] {
+			readsUntil[a.Client] = math.MaxInt64
+		}
+	}
+	for _, e := range entries.Lookups {
+		if e.Group != f.name || e.Began.At > readsUntil[e.Client] {
+			continue
+		}
+		if e.Last.At > readsUntil[e.Client] {
+			e.Last, e.End = e.Began, e.First
+		}
+		lookups = append(lookups, e)
+	}
+	return lookups
+}
+
 // offsetLostBy returns when a consumer first found no offset in p although the group had committed one, as after the offsets have expired
 // or the group was deleted. Of several such times, it returns the newest, and 0 if there is none. Today's offset does not show what the
 // group has done with earlier deliveries.
-func (f *facts) offsetLostBy(p progress.Place, entries *fetching.PartitionHistory) (lost int64) {
-	misses := f.timesOf(entries.Lookups, func(offset int64) bool { return offset < 0 })
-	commits := f.timesOf(entries.Commits, func(offset int64) bool { return offset >= 0 })
+func (f *facts) offsetLostBy(p progress.Place, lookups, plainCommits []fetching.Entry) (lost int64) {
+	misses := f.timesOf(lookups, func(offset int64) bool { return offset < 0 })
+	commits := f.timesOf(plainCommits, func(offset int64) bool { return offset >= 0 })
 	for _, c := range f.commitsIn(p) { // only the events have those of transactions
 		if c.Transaction != nil && c.TookEffect() {
 			commits = append(commits, c.Transaction.End.At)
@@ -68,6 +93,14 @@ func (f *facts) timesOf(entries []fetching.Entry, is func(offset int64) bool) (t
 	}
 	slices.Sort(times)
 	return times
+}
+
+// uncommittedSends returns the ranges that were sent an offset of p since the group last committed past it. That commit can have been
+// deleted or undone, although no lookup shows it.
+func (f *facts) uncommittedSends(p progress.Place, ranges []*readers.Range, offset int64) []*readers.Range {
+	last := history.Last(f.commitsIn(p), func(c *history.Commit) bool { return c.TookEffect() && c.Offset > offset })
+	isCommitted := func(r *readers.Range) bool { return last != nil && r.SentAt(offset).From <= last.At }
+	return slices.DeleteFunc(readers.Containing(ranges, offset), isCommitted)
 }
 
 // usedSince returns the ranges that have a fetch from the given time on.

@@ -99,11 +99,12 @@ func (x *Examiner) addDeliveries(ctx context.Context, f *facts, r *progress.Read
 			}
 		}
 		f.advanced = max(f.advanced, f.advanceAfterEvents(p, entries.Commits))
-		lost := f.offsetLostBy(p, entries)
+		lookups := f.consumerLookups(entries)
+		lost := f.offsetLostBy(p, lookups, entries.Commits)
 		d := f.deliveriesOf(p, x.readersOf(p), fetches.Missing == "", lost)
 		if d.attempts = d.ranges; len(d.possible) > 0 {
 			d.attempts = x.attemptsOf(p, f.name, d.ranges, lost)
-			d.lookup = firstLookup(entries.Lookups, f.name, lost)
+			d.lookup = firstLookup(lookups, f.name, lost)
 		}
 		if repeats := sameStart(d.attempts); len(repeats) >= minFailures && slices.Contains(f.Unread, p) {
 			if d.record, err = r.FirstRecord(ctx, p, repeats[0].First); err != nil {

@@ -134,13 +134,13 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 			sinceProgress++
 		}
 	}
-	if len(failures) < minFailures {
+	sends := f.uncommittedSends(p, d.attempts, d.record)
+	if len(failures) < minFailures || len(sends) < minFailures {
 		return nil
 	}
 	if f.isCommitOverdue(seeks, d.lacksRepeats) {
 		sinceProgress += len(seeks)
 	}
-	sends := readers.Containing(d.attempts, d.record)
 	first, last := sends[0], sends[len(sends)-1]
 	l := &Loop{
 		Place: p, Offset: d.record, Deliveries: len(sends), Client: last.Client, Failure: mostFrequent(failures),

@@ -47,5 +47,22 @@ func TestDeliveriesAreNotComparedWithOffsetsThatWereLost(t *testing.T) {
 			}
 			s.want("stuck at offset 0 of orders-0, which it was sent 3 times")
 		})
+		withEvents(t, name+", and then stuck without a lookup", func(s stage) {
+			readAndLose(s)
+			m := member{stage: s, client: s.client("worker")}
+			m.enter("orders")
+			m.fetch(1)
+			for range 2 { // the lookup of a diagnosis does not change the next one
+				time.Sleep(time.Second)
+				s.wantTimeout("orders", "worker was sent offset 0 of orders-0", "!was not sent")
+			}
+			for range 8 {
+				m.fetch(1)
+				time.Sleep(time.Second)
+			}
+			for range 2 {
+				s.want("stuck at offset 0 of orders-0, which it was sent 9 times")
+			}
+		})
 	}
 }
