@@ -112,3 +112,22 @@ func TestAttemptsThatACommitHasEndedAreStillCounted(t *testing.T) {
 		wantPhrases(t, text, attempts)
 	})
 }
+
+func TestADeliveryThatWasCommittedIsNotCalledUncommitted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, nil)
+		s.writeOne()
+		c := s.consume("billing", "biller")
+		s.must(c.commit())
+		c.Close()
+		tick()
+		_, err := kadm.NewClient(s.client("admin")).DeleteGroup(t.Context(), "billing")
+		s.must(err)
+		c = s.consume("billing", "biller")
+		for range 3 {
+			c.seek(0)
+		}
+		found, _ := s.readingProblems()
+		wantPhrases(t, strings.Join(explain.RetryLines(found), "\n"), "Group billing was sent offset 0 of orders-0 5 times.")
+	})
+}

@@ -24,3 +24,6 @@ func (s *Summary) SetFacts(facts []string) { s.facts = facts }
 
 // Repeat returns the member that was sent the records of a redelivery before, and when they were sent again.
 func (r *Range) Repeat() (member string, at int64) { return r.from.Before.Member, r.subject.At }
+
+// RetryLines returns the lines about the repeated attempts among problems.
+func RetryLines(problems []Explanation) []string { return retryLines(findRetries(problems)) }

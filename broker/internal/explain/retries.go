@@ -76,6 +76,13 @@ func (c *candidate) committedPastAt() int64 {
 	return at
 }
 
+// wasCommittedEarlier reports whether the group has committed past c.First between its first delivery and that repeat.
+func (c *candidate) wasCommittedEarlier() bool {
+	f := c.Finding
+	f.Before = cmp.Or(history.First(c.reader.Ranges, func(r *readers.Range) bool { return r.Contains(c.First) }), f.Before)
+	return c.in.wasCommitted(f)
+}
+
 // deliveries returns how often the reader was sent c.First, until it committed past it.
 func (c *candidate) deliveries() int {
 	until := c.committedPastAt()
@@ -83,7 +90,7 @@ func (c *candidate) deliveries() int {
 }
 
 // outcome returns the end of the line for offset c.First: whether the group has committed past that offset, passed it without a commit,
-// or done neither. It returns "" if the reader has no group.
+// or done neither. It returns "" if the reader has no group, or if only earlier deliveries were committed.
 func (c *candidate) outcome() string {
 	switch _, isPassed := c.in.passedAt(c.reader, c.First); {
 	case c.reader.Group == "":
@@ -92,6 +99,8 @@ func (c *candidate) outcome() string {
 		return thenPassed
 	case c.committedPastAt() != never:
 		return thenCommitted
+	case c.wasCommittedEarlier():
+		return ""
 	}
 	return ", and has not committed past it"
 }
