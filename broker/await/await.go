@@ -70,6 +70,9 @@ const ClientID = commits.WaitClientID
 // DefaultTimeout is the timeout of a wait whose context has no deadline.
 const DefaultTimeout = 30 * time.Second
 
+// diagnosisTime limits the last tenth of a wait, which is reserved for finding the reasons of a timeout.
+const diagnosisTime = 2 * time.Second
+
 // staleTime is the age of the last response from which a timeout message mentions that age.
 const staleTime = 3 * time.Second
 
@@ -88,7 +91,10 @@ func (e oneLineError) Error() string { return oneLine(e.error.Error()) }
 func (e oneLineError) Unwrap() error { return e.error }
 
 // A silenceError wraps the error of the last request of a wait that has timed out.
-type silenceError struct{ error }
+type silenceError struct {
+	error
+	hadLittleTime bool // so a missing response says nothing about the cluster
+}
 
 func (e silenceError) Unwrap() error { return e.error }
 
@@ -96,6 +102,9 @@ func (e silenceError) Error() string {
 	const text = "the cluster did not respond in time"
 	if plain := progress.Plain(e.error); !errors.Is(plain, progress.ErrNoResponse) {
 		return oneLine(text + ": " + plain.Error())
+	}
+	if e.hadLittleTime {
+		return progress.ErrTimeLimit.Error() + " before the cluster could be checked"
 	}
 	return text
 }
@@ -162,8 +171,8 @@ func (c *Cluster) until(
 	defer release()
 	began := time.Now()
 	deadline, _ := ctx.Deadline()
-	const longest = 500 * time.Millisecond // reserved for finding the reasons
-	pollCtx, cancel := context.WithDeadline(ctx, deadline.Add(-min(deadline.Sub(began)/10, longest)))
+	pollEnd := deadline.Add(-min(deadline.Sub(began)/10, diagnosisTime))
+	pollCtx, cancel := context.WithDeadline(ctx, pollEnd)
 	responded := make(chan struct{}, 1)
 	var follower sync.WaitGroup
 	follower.Go(func() { c.followBrokers(pollCtx, responded) })
@@ -203,7 +212,7 @@ func (c *Cluster) until(
 		return ctx.Err()
 	}
 	if lastErr != nil {
-		return silenceError{lastErr}
+		return silenceError{lastErr, pollEnd.Sub(began) < progress.Patience}
 	}
 	if silent := time.Since(lastSuccess); !lastSuccess.IsZero() && silent > staleTime {
 		return &MissingError{fmt.Sprintf("%s; that was %s ago, and a request has been waiting since", missing(ctx), diagnosis.Seconds(silent))}

@@ -139,12 +139,12 @@ func (x *Examiner) Members(ctx context.Context, group string) (*Diagnosis, error
 }
 
 // Timeout returns the reasons why the group of r was not done in time, which say so if they are incomplete, and
-// whether it is a share group. It does not change r.
+// whether it is a share group. It does not change r. It has only the last moments of a wait, so it blames no broker for a timeout.
 func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons string, isShare bool) {
 	x.list = nil // a wait needs the newest
 	f, err := x.describe(ctx, r.Group)
 	if err != nil {
-		return fmt.Sprintf("the cause is not known: %v", progress.Plain(err)), false
+		return fmt.Sprintf("the cause is not known: %v", progress.PlainInHaste(err)), false
 	}
 	f.topics, f.timedOut = r.Topics, true
 	if f.State != progress.Dead {
@@ -155,7 +155,8 @@ func (x *Examiner) Timeout(ctx context.Context, r *progress.Reading) (reasons st
 	f.unfetched = cmp.Or(err, f.unfetched)
 	d := diagnose(f)
 	if err != nil || f.unfetched != nil && !d.IsHindered() {
-		d.findings = append(d.findings, finding{text: fmt.Sprintf("not all causes could be checked: %v", progress.Plain(f.unfetched))})
+		text := fmt.Sprintf("not all causes could be checked: %v", progress.PlainInHaste(f.unfetched))
+		d.findings = append(d.findings, finding{text: text})
 	}
 	return d.Reasons(), f.Type == progress.Share
 }

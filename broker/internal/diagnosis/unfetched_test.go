@@ -3,6 +3,7 @@ package diagnosis_test
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // A deafConn discards the requests with one key, so that they get no response.
@@ -29,7 +31,7 @@ func (c deafConn) Write(frame []byte) (int, error) {
 }
 
 // timeoutWithout returns the error of a wait for billing whose requests with one key get no response.
-func (s stage) timeoutWithout(key kmsg.Key) string {
+func (s stage) timeoutWithout(key kmsg.Key, timeout time.Duration) string {
 	s.Helper()
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := s.server.Dial(ctx, network, address)
@@ -38,7 +40,7 @@ func (s stage) timeoutWithout(key kmsg.Key) string {
 	c, err := kgo.NewClient(kgo.SeedBrokers(s.server.Address()), kgo.Dialer(dial), kgo.ClientID(await.ClientID))
 	s.must(err)
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(s.Context(), timeout)
 	defer cancel()
 	cluster := await.Cluster{Client: c, Events: func(context.Context) []event.Event { return s.server.Events().Kept() }}
 	if err = cluster.Group(ctx, "billing", "orders"); err == nil {
@@ -51,14 +53,32 @@ func TestAWaitGivesNoAdviceFromFactsThatItCouldNotFetch(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.DescribeProducers, kmsg.DescribeGroups} {
 		withEvents(t, key.Name(), func(s stage) {
 			s.join("classic", "worker", kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
-			got := s.timeoutWithout(key)
-			s.wantIn(got, []string{"!check that it commits", "!deadline", "!shard"})
+			got := s.timeoutWithout(key, 5*time.Second)
+			s.wantIn(got, []string{"the time limit was reached", "!not respond", "!check that it commits", "!deadline", "!shard"})
 			if !strings.Contains(got, "not all causes could be checked: ") && !strings.Contains(got, "the cause is not known: ") {
 				s.Error("the message does not say that facts are missing")
 			}
 		})
 	}
 	withEvents(t, "no response at all", func(s stage) {
-		s.wantIn(s.timeoutWithout(kmsg.ListOffsets), []string{"the cluster did not respond in time", "!deadline", "!shard"})
+		s.wantIn(s.timeoutWithout(kmsg.ListOffsets, 5*time.Second), []string{"the cluster did not respond in time", "!deadline", "!shard"})
+	})
+	withEvents(t, "too little time for a response", func(s stage) {
+		s.wantIn(s.timeoutWithout(kmsg.ListOffsets, time.Second/2), []string{"the time limit was reached", "!not respond"})
+	})
+}
+
+func TestAWaitLeavesTimeForASlowDiagnosis(t *testing.T) {
+	withEvents(t, "the events take 800 ms", func(s stage) {
+		for range 3 {
+			s.join("classic", "worker").Close()
+		}
+		cluster := await.Cluster{Client: s.tool, Events: func(ctx context.Context) []event.Event {
+			if !sleep.For(ctx, 800*time.Millisecond) {
+				return nil
+			}
+			return s.server.Events().Kept()
+		}}
+		s.wantIn(fmt.Sprint(cluster.Group(s.Context(), "billing", "orders")), []string{"stuck at offset 0", "left the group"})
 	})
 }

@@ -32,3 +32,35 @@ func TestReadersAreNotCheckedAfterTheDeadline(t *testing.T) {
 		t.Errorf("the transactions after the deadline: %q", unknown)
 	}
 }
+
+// A countdown is a context that ends after a number of checks.
+type countdown struct {
+	context.Context
+	checks int
+}
+
+func (c *countdown) Err() error {
+	if c.checks--; c.checks < 0 {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+func TestTheTopicWithTheNewestFetchIsCheckedFirst(t *testing.T) {
+	h := fetchHistories{topics: map[string]*logread.FetchHistory{}}
+	at := int64(0)
+	for _, topic := range []string{"a-old", "z-old", "orders"} {
+		h.topics[topic] = &logread.FetchHistory{}
+		p := h.topics[topic].Partition(0)
+		for range 2 {
+			e := logread.FetchEntry{Client: "app", End: 1}
+			at++
+			e.Began.At, e.Last.At = at, at
+			p.Ranges = append(p.Ranges, e)
+		}
+	}
+	found, unknown := h.candidatesWithin(&countdown{t.Context(), 1}, history.New(nil), func(*event.Event) bool { return true })
+	if len(found) != 1 || found[0].in.topic != "orders" || len(unknown) != 1 {
+		t.Errorf("want the repeat in orders, and a sentence about the rest: %v, %q", found, unknown)
+	}
+}

@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"runtime"
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/explain"
+	"github.com/oncelog/oncelog/broker/internal/history"
 )
 
 // A requestCounter counts the requests of a client by their names.
@@ -246,5 +248,18 @@ func TestOnlyASilentBrokerIsBlamedForATimeout(t *testing.T) {
 		wantPhrases(t, unknown, "may have been missed", "of earlier-0, earlier-1, earlier-2",
 			"more were compared: the time limit was reached.")
 		wantPhrases(t, found, "is a duplicate") // of the newest topic
+	})
+}
+
+func TestATimeoutOfTheReadersIsInPlainWords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, nil)
+		ended, cancel := context.WithTimeout(t.Context(), 0)
+		defer cancel()
+		_, unknown := explain.ReadingProblems(ended, s.client("asks"), explain.Query{}, history.New(nil), every, 1)
+		wantPhrases(t, strings.Join(unknown, "\n"), "is not known: the time limit was reached.")
+
+		silent, _ := s.unknownBehind("delay api=DescribeProducers for=20s times=100")
+		wantPhrases(t, silent, "sent again or have skipped is not known: the broker did not respond in time.")
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/internal/library"
@@ -89,7 +90,10 @@ func readFetchHistories(ctx context.Context, client *kgo.Client, topics ...strin
 	ctx, cancel := step(ctx, fetchHistoryTime)
 	defer cancel()
 	h.readAt = time.Now()
-	h.topics, h.err = logread.FetchHistories(ctx, client, topics...)
+	h.err = progress.Plain(withinLimit(ctx, func() (err error) {
+		h.topics, err = logread.FetchHistories(ctx, client, topics...)
+		return err
+	}))
 	return h
 }
 

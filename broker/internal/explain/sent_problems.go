@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol"
@@ -69,9 +70,13 @@ func ReadingProblems(
 	ctx context.Context, client *kgo.Client, q Query, all *history.History, wanted func(*event.Event) bool, limit int,
 ) (found []Explanation, unknown []string) {
 	const notKnown = "Which records consumers were sent again or have skipped is not known: %v."
-	topics, err := kadm.NewClient(client).ListTopics(ctx)
+	var topics kadm.TopicDetails
+	err := withinLimit(ctx, func() (err error) {
+		topics, err = kadm.NewClient(client).ListTopics(ctx)
+		return err
+	})
 	if err != nil {
-		return nil, []string{fmt.Sprintf(notKnown, err)}
+		return nil, []string{fmt.Sprintf(notKnown, progress.Plain(err))}
 	}
 	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool {
 		return name != q.Topic && (q.Topic != "" || name == history.SchemasTopic)
@@ -93,7 +98,7 @@ func ReadingProblems(
 			return found, append(unknown, "Older ranges that consumers were sent again or have skipped were not checked.")
 		}
 		if err := withinLimit(checking, func() error { return c.trim(checking, client, topics[c.in.topic]) }); err != nil {
-			unknown = append(unknown, fmt.Sprintf("The offsets of %s may hold only markers: %v.", c.subject.Place(), err))
+			unknown = append(unknown, fmt.Sprintf("The offsets of %s may hold only markers: %v.", c.subject.Place(), progress.Plain(err)))
 		}
 		if c.First < c.End {
 			found = append(found, c.explain())
@@ -119,7 +124,7 @@ func (h fetchHistories) candidatesWithin(
 ) (found []*candidate, unknown []string) {
 	gaps := map[string][]string{} // topics, by the reason
 	var coverages []*coverage
-	for _, topic := range slices.Sorted(maps.Keys(h.topics)) {
+	for _, topic := range h.newestFirst() {
 		if ctx.Err() != nil {
 			gaps[errTimeLimit.Error()] = append(gaps[errTimeLimit.Error()], topic)
 			continue
@@ -140,8 +145,26 @@ func (h fetchHistories) candidatesWithin(
 			gaps[missing] = append(gaps[missing], topic)
 		}
 	}
-	found = append(found, mismatchesOf(ctx, coverages, found, wanted, gaps)...)
+	byTopic := func(a, b *candidate) int { return cmp.Compare(a.in.topic, b.in.topic) } // the order of a result needs no times of fetches
+	slices.SortStableFunc(found, byTopic)
+	mismatches := mismatchesOf(ctx, coverages, found, wanted, gaps)
+	slices.SortStableFunc(mismatches, byTopic)
+	found = append(found, mismatches...)
 	return slices.DeleteFunc(found, func(c *candidate) bool { return !wanted(&c.subject) }), describeGaps(gaps)
+}
+
+// newestFirst returns the topics in the order of their last fetches, so that a deadline leaves out those of earlier tests. They cannot be
+// skipped, because a commit or an abort can make a finding of an earlier fetch.
+func (h fetchHistories) newestFirst() []string {
+	last := map[string]int64{}
+	for topic, t := range h.topics {
+		for _, p := range t.Partitions {
+			for _, r := range p.Ranges {
+				last[topic] = max(last[topic], r.Last.At)
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Keys(h.topics), func(a, b string) int { return cmp.Or(cmp.Compare(last[b], last[a]), cmp.Compare(a, b)) })
 }
 
 // mismatchesOf compares the coverages with their transactions until ctx ends, and adds the topics that it could not check to gaps.
@@ -156,7 +179,8 @@ func mismatchesOf(
 		}
 	}
 	inputs := map[string][]*coverage{} // by group
-	for _, c := range coverages {
+	byTopic := func(a, b *coverage) int { return cmp.Compare(a.topic, b.topic) }
+	for _, c := range slices.SortedStableFunc(slices.Values(coverages), byTopic) {
 		inputs[c.reader.Group] = append(inputs[c.reader.Group], c)
 	}
 	for _, c := range coverages {

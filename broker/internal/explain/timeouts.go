@@ -8,20 +8,16 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/progress"
 )
 
-// patience is how long a piece of work must have waited before its timeout counts as the broker's failure.
-const patience = time.Second
-
-// errTimeLimit is the reason for work that had no time, or too little, because earlier work had used it.
-var errTimeLimit = errors.New("the time limit was reached")
+var errTimeLimit = progress.ErrTimeLimit
 
 // withinLimit calls work, which must end with ctx, and returns its error. It returns errTimeLimit instead if ctx has ended before
-// the call, or has interrupted it sooner than patience.
+// the call, or has interrupted it sooner than progress.Patience.
 func withinLimit(ctx context.Context, work func() error) error {
 	if ctx.Err() != nil {
 		return errTimeLimit
 	}
 	deadline, isBounded := ctx.Deadline()
-	hadLittleTime := isBounded && time.Until(deadline) < patience
+	hadLittleTime := isBounded && time.Until(deadline) < progress.Patience
 	err := work()
 	if hadLittleTime && errors.Is(progress.Plain(err), progress.ErrNoResponse) {
 		return errTimeLimit

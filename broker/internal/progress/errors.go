@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,6 +37,20 @@ func IsTransient(err error) bool {
 
 // ErrNoResponse is what Plain makes of a timeout.
 var ErrNoResponse = errors.New("the broker did not respond in time")
+
+// ErrTimeLimit is the reason for work that had no time, or too little, because earlier work had used it.
+var ErrTimeLimit = errors.New("the time limit was reached")
+
+// Patience is how long a piece of work must have waited before its timeout counts as the broker's failure.
+const Patience = time.Second
+
+// PlainInHaste is Plain for a request that had too little time. Its timeout is ErrTimeLimit.
+func PlainInHaste(err error) error {
+	if err = Plain(err); errors.Is(err, ErrNoResponse) {
+		return ErrTimeLimit
+	}
+	return err
+}
 
 // Plain returns the error of a request without the words of Go and of the client library, for a message to a user.
 func Plain(err error) error {
