@@ -132,20 +132,32 @@ func TestPipelinerFindsGapsAndErrorsOfOrder(t *testing.T) {
 		stored, visible []int
 		want            string
 	}{
-		"all stored":            {stored: []int{0, 1, 2}, visible: []int{0, 1, 2}},
-		"all failed":            {codes: [3]int16{outage, outage, outage}},
-		"the first overtaken":   {codes: [3]int16{outage}, stored: []int{1, 2}, visible: []int{1, 2}, want: "batch-overtaken"},
-		"overtaken elsewhere":   {connections: [3]int{0, 1, 1}, codes: [3]int16{outage}, stored: []int{1, 2}, visible: []int{1, 2}},
-		"and then here":         {connections: [3]int{0, 1, 1}, codes: [3]int16{outage, outage}, stored: []int{2}, visible: []int{2}, want: "batch-overtaken"},
-		"a later gap":           {connections: [3]int{0, 0, 1}, codes: [3]int16{0, outage}, stored: []int{0, 2}, visible: []int{0, 2}, want: "batch-overtaken"},
-		"a duplicate":           {stored: []int{0, 1, 1, 2}, visible: []int{0, 1, 1, 2}, want: "batch-overtaken"},
-		"out of order":          {codes: [3]int16{0, outage, outOfOrder}, stored: []int{0}, visible: []int{0}, want: "out-of-order-by-outage"},
+		"all stored":          {stored: []int{0, 1, 2}, visible: []int{0, 1, 2}},
+		"all failed":          {codes: [3]int16{outage, outage, outage}},
+		"the first overtaken": {codes: [3]int16{outage}, stored: []int{1, 2}, visible: []int{1, 2}, want: "batch-overtaken"},
+		"overtaken elsewhere": {connections: [3]int{0, 1, 1}, codes: [3]int16{outage}, stored: []int{1, 2}, visible: []int{1, 2}},
+		"and then here": {
+			connections: [3]int{0, 1, 1}, codes: [3]int16{outage, outage}, stored: []int{2}, visible: []int{2}, want: "batch-overtaken",
+		},
+		"a later gap": {
+			connections: [3]int{0, 0, 1}, codes: [3]int16{0, outage}, stored: []int{0, 2}, visible: []int{0, 2}, want: "batch-overtaken",
+		},
+		"a duplicate": {stored: []int{0, 1, 1, 2}, visible: []int{0, 1, 1, 2}, want: "batch-overtaken"},
+		"out of order": {
+			codes: [3]int16{0, outage, outOfOrder}, stored: []int{0}, visible: []int{0}, want: "out-of-order-by-outage",
+		},
 		"out of order there":    {connections: [3]int{0, 0, 1}, codes: [3]int16{0, outage, outOfOrder}, stored: []int{0}, visible: []int{0}},
 		"acknowledged and lost": {stored: []int{0, 1}, visible: []int{0, 1}, want: "lost-write"},
 		"open":                  {h: producerHistory{transactional: true}, stored: []int{0, 1, 2}},
-		"aborted and visible":   {h: producerHistory{transactional: true}, stored: []int{0, 1, 2}, visible: []int{0}, want: "G1a-aborted-read"},
-		"committed and hidden":  {h: producerHistory{transactional: true, commitRequested: true, committed: true}, stored: []int{0, 1, 2}, want: "lost-write"},
-		"torn":                  {h: producerHistory{transactional: true, commitRequested: true}, stored: []int{0, 1, 2}, visible: []int{2}, want: "lost-write"},
+		"aborted and visible": {
+			h: producerHistory{transactional: true}, stored: []int{0, 1, 2}, visible: []int{0}, want: "G1a-aborted-read",
+		},
+		"committed and hidden": {
+			h: producerHistory{transactional: true, commitRequested: true, committed: true}, stored: []int{0, 1, 2}, want: "lost-write",
+		},
+		"torn": {
+			h: producerHistory{transactional: true, commitRequested: true}, stored: []int{0, 1, 2}, visible: []int{2}, want: "lost-write",
+		},
 	} {
 		for sequence, connection := range c.connections {
 			c.h.send(sequence, connection)

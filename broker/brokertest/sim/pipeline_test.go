@@ -136,7 +136,8 @@ func (p *pipeline) send(ctx context.Context, sequence int) {
 	a := p.history.send(sequence, p.conn.number)
 	a.wasBehind = sequence > p.oldest()
 	p.batches[sequence] = batchState{sent: true, inFlight: true}
-	if _, err := p.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(p.name)).AppendRequest(nil, p.request(sequence), 1)); err != nil {
+	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(p.name)).AppendRequest(nil, p.request(sequence), 1)
+	if _, err := p.conn.Write(frame); err != nil {
 		p.conn.Close() // so the read fails too
 	}
 	p.conn.waiting <- a
@@ -171,7 +172,9 @@ func (p *pipeline) request(sequence int) kmsg.Request {
 	batch.Append(record.Record{Timestamp: time.Now().UnixMilli(), Key: []byte(p.history.name), Value: fmt.Append(nil, sequence)})
 	req := &kmsg.ProduceRequest{
 		Version: p.produceVersion(), Acks: -1, TimeoutMillis: int32(produceTimeout.Milliseconds()),
-		Topics: []kmsg.ProduceRequestTopic{{Topic: string(p.semantic), Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build()}}}},
+		Topics: []kmsg.ProduceRequestTopic{
+			{Topic: string(p.semantic), Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build()}}},
+		},
 	}
 	if p.history.transactional {
 		req.TransactionID = &p.history.name

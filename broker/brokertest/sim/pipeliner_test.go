@@ -56,7 +56,8 @@ func newPipeliners(ctx context.Context, seed uint64, options []kgo.Opt, dial dia
 		}
 		for _, likeJava := range []bool{false, true} {
 			random := rand.New(rand.NewPCG(seed, uint64(30+len(p.all))))
-			p.all = append(p.all, &pipeliner{name: fmt.Sprint("pipeliner-", len(p.all)), semantic: s, likeJava: likeJava, random: random, dial: dial})
+			name := fmt.Sprint("pipeliner-", len(p.all))
+			p.all = append(p.all, &pipeliner{name: name, semantic: s, likeJava: likeJava, random: random, dial: dial})
 		}
 	}
 	return p, nil

@@ -13,15 +13,16 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// The limits of FailedBatches, in entries of at most about 300 bytes. No entry is ever dropped to stay within them. The connection is closed
-// after the current response instead, so the batches behind it are never handled, and the client sends all of them again in order.
+// The limits of FailedBatches, in entries of at most about 300 bytes. No entry is ever dropped to stay within them. The connection
+// is closed after the current response instead. So the batches behind it are never handled, and the client sends them again in order.
 const (
 	maxFailedPerConn   = 1 << 14
 	maxFailedPerServer = 1 << 17 // above this, a connection may have only minFailedPerConn
 	minFailedPerConn   = 32
 )
 
-var errTooManyFailedBatches = errors.New("batches have failed in too many partitions to keep them in order; the client must send them again")
+var errTooManyFailedBatches = errors.New(
+	"batches have failed in too many partitions to keep them in order; the client must send them again")
 
 // A Batch identifies a batch of an idempotent producer.
 type Batch struct {
