@@ -369,7 +369,9 @@ func (m *healthyRun) play(random *rand.Rand, names []string, seen map[string]int
 	}
 	instances[names[0]] = nil
 	isQuiet := healthyPrograms[names[0]].inputs[0] == "settings" // with latest, all its deliveries then precede the loss
-	m.loseOffsets(names[0], random.IntN(3) == 0, isQuiet || random.IntN(2) == 0)
+	expires, latest := random.IntN(3) == 0, isQuiet || random.IntN(2) == 0
+	mayHaveAborted := healthyPrograms[names[0]].commits == "transaction" // at its stop; with latest, it would really lose that input
+	m.loseOffsets(names[0], expires, latest && !mayHaveAborted)
 	add(names[0])
 	pause()
 	m.wantNoEntry(pause, seen)
