@@ -100,7 +100,7 @@ def test_a_fault_that_never_happens_fails_the_block():
 
 def test_a_killed_broker_returns_when_its_fault_ends(kafka):
     kafka.fault("kill node=1")
-    with pytest.raises(RuntimeError, match="(?s)time limit was reached.*broker 1 +is still down"):
+    with pytest.raises(RuntimeError, match=r"(?s)time limit was reached.*broker 1 +is still down"):
         kafka.records("orders", timeout=0.2)
     kafka.end_faults()
     assert kafka.records("orders") == []
