@@ -33,6 +33,7 @@ var layers = map[string][]string{
 	"internal/strictmode":      {"internal/strictmode"},
 	"internal/consolefile":     {"internal/consolefile"},
 	"internal/notes":           {"protocol"},
+	"internal/phrase":          {"protocol/spelling"},
 	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
 	"replication/transport":    {"protocol", "replication/transport"},
@@ -297,7 +298,7 @@ func TestImportsPointDown(t *testing.T) {
 		if target == "internal/printed" && (under(dir, "conformance") || under(dir, "cmd")) { // it imports nothing
 			continue
 		}
-		if target == "internal/manual" || target == "internal/shell" { // any message may link to the manual, or show a command
+		if slices.Contains([]string{"internal/manual", "internal/shell", "internal/phrase"}, target) { // any message may use them
 			continue
 		}
 		if !allowed(layers[from], dir, target) && !(i.test && allowed(forTests[from], dir, target)) {

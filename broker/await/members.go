@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -217,13 +218,10 @@ func partitionsText(partitions []fetching.Partition) string {
 	for _, p := range partitions[:min(len(partitions), maxNamed)] {
 		names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Index))
 	}
-	switch more := len(partitions) - len(names); {
-	case len(names) == 0:
+	if len(names) == 0 {
 		return "its partitions"
-	case more > 0:
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
 	}
-	return strings.Join(names, ", ")
+	return phrase.AndMore(strings.Join(names, ", "), len(partitions)-len(names))
 }
 
 // missing returns the timeout message.
@@ -242,7 +240,7 @@ func (j *joining) missing(ctx context.Context) string {
 	}
 	switch {
 	case j.now.State == progress.Dead:
-		return cmp.Or(reasons, diagnosis.NoSuch("group", j.group, nil))
+		return cmp.Or(reasons, phrase.NoSuch("group", j.group, nil))
 	case len(j.now.Members) == j.want:
 		return has + ", but " + cmp.Or(reasons, "they were not ready in time")
 	}

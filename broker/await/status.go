@@ -7,6 +7,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/diagnosis"
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -49,7 +50,7 @@ func (c *Cluster) noSuchTopic(ctx context.Context, name string) string {
 	if err != nil {
 		topics = nil // the message works without a suggestion
 	}
-	return diagnosis.NoSuch("topic", name, topics.Names())
+	return phrase.NoSuch("topic", name, topics.Names())
 }
 
 func (c *Cluster) noSuchGroup(ctx context.Context, name string) string {
@@ -59,5 +60,5 @@ func (c *Cluster) noSuchGroup(ctx context.Context, name string) string {
 	if err != nil {
 		groups = nil
 	}
-	return diagnosis.NoSuch("group", name, groups.Groups())
+	return phrase.NoSuch("group", name, groups.Groups())
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -160,8 +161,5 @@ func (p *Proxy) namesOf(places []place) (names []string) {
 // someOf lists a few names, and counts the rest of a total.
 func someOf(names []string, total int) string {
 	const shown = 3
-	if total > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), total-shown)
-	}
-	return strings.Join(names, ", ")
+	return phrase.AndMore(strings.Join(names[:min(len(names), shown)], ", "), total-shown)
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // The topics in which coordinators store their state. If one of their partitions has no leader, ListGroups or
@@ -29,7 +31,7 @@ func (e MissingError) Error() string {
 	case n <= shown:
 		return fmt.Sprintf("%s and %s have no leader", strings.Join(e[:n-1], ", "), e[n-1])
 	default:
-		return fmt.Sprintf("%s and %d more have no leader", strings.Join(e[:shown], ", "), n-shown)
+		return phrase.FirstOf(e, shown) + " have no leader"
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A Note describes the effect of a decision on one member.
@@ -89,9 +91,4 @@ func namesWithout(of, others Holdings, topics Topics) (names []string) {
 // maxNames limits the number of partitions that a note lists.
 const maxNames = 5
 
-func joinNames(names []string) string {
-	if more := len(names) - maxNames; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), more)
-	}
-	return strings.Join(names, ", ")
-}
+func joinNames(names []string) string { return phrase.FirstOf(names, maxNames) }

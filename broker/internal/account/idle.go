@@ -2,12 +2,12 @@ package account
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -85,7 +85,7 @@ func (p *period) sharedLine(topics []string, text string) Line {
 	slices.Sort(names)
 	listed := list(names)
 	if more := len(topics) - len(names); more > 0 {
-		listed = fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
+		listed = phrase.AndMore(strings.Join(names, ", "), more)
 	}
 	return Line{AboutTopic, protocol.Count(len(topics), "topic"), text + ": " + listed, span{last: p.createdAt(topics[0])}}
 }

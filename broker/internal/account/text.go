@@ -2,10 +2,10 @@ package account
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -23,8 +23,8 @@ func list(phrases []string) string {
 
 // someOf is like list, but only counts the names after the first few.
 func someOf(names []string) string {
-	if more := len(names) - maxNames; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), more)
+	if len(names) > maxNames {
+		return phrase.FirstOf(names, maxNames)
 	}
 	return list(names)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 const (
@@ -26,11 +27,13 @@ func (f *facts) recent(events []*history.Event, after int64) []*history.Event {
 	return history.During(events, max(after, f.now.Add(-recentTime).UnixNano()), f.now.UnixNano())
 }
 
-func noGroup(f *facts) finding { return finding{text: NoSuch("group", f.name, f.groups), remark: true} }
+func noGroup(f *facts) finding {
+	return finding{text: phrase.NoSuch("group", f.name, f.groups), remark: true}
+}
 
 // otherGroups finds a program that may use another group id than the wait.
 func otherGroups(f *facts) finding {
-	if len(f.assignees) == 0 || suggestion(f.name, f.groups) != "" {
+	if len(f.assignees) == 0 || phrase.DidYouMean(f.name, f.groups) != "" {
 		return finding{}
 	}
 	return finding{

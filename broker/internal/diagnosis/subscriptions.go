@@ -8,6 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -32,7 +33,7 @@ func missingTopic(f *facts) finding {
 			if f.existing.Has(topic) || protocol.IsChangelog(topic) || protocol.IsRepartition(topic) { // an engine creates its own
 				continue
 			}
-			text := fmt.Sprintf("%s subscribes to topic %s, which does not exist%s", f.memberText(&m), topic, suggestion(topic, all))
+			text := fmt.Sprintf("%s subscribes to topic %s, which does not exist%s", f.memberText(&m), topic, phrase.DidYouMean(topic, all))
 			return finding{text, "correct the name, or create the topic", hasOthers}
 		}
 		if m.Pattern != "" && len(m.Subscribed(all)) == 0 {
@@ -51,7 +52,7 @@ func requestedTopic(f *facts) finding {
 		return finding{}
 	}
 	return finding{
-		text: fmt.Sprintf("%s asked for topic %s, which does not exist%s", e.Who(), e.Topic, suggestion(e.Topic, f.topicNames())),
+		text: fmt.Sprintf("%s asked for topic %s, which does not exist%s", e.Who(), e.Topic, phrase.DidYouMean(e.Topic, f.topicNames())),
 		do:   "if that is its consumer, correct the name or create the topic: some consumers join only once their topic exists",
 	}
 }
@@ -61,7 +62,7 @@ func requestedTopic(f *facts) finding {
 func createdTopic(f *facts) finding {
 	for _, e := range slices.Backward(f.recent(f.unknownTopics, 0)) {
 		isUnused := f.existing.Has(e.Topic) && f.firstWrites[e.Topic] == 0 && !slices.Contains(f.topics, e.Topic)
-		if similar := suggestion(e.Topic, f.topics); isUnused && similar != "" {
+		if similar := phrase.DidYouMean(e.Topic, f.topics); isUnused && similar != "" {
 			return finding{
 				text: fmt.Sprintf("%s asked for topic %s, which did not exist until then%s", e.Who(), e.Topic, similar),
 				do:   "if that is its consumer, correct the name",
@@ -93,7 +94,7 @@ func emptyTopic(f *facts) finding {
 		if f.hasRecords(func(p progress.Place) bool { return p.Topic == topic }) {
 			continue
 		}
-		if similar := suggestion(topic, others); similar != "" && slices.Contains(subscribed, topic) {
+		if similar := phrase.DidYouMean(topic, others); similar != "" && slices.Contains(subscribed, topic) {
 			return finding{text: "nothing was ever written to " + topic + similar, remark: true}
 		}
 	}

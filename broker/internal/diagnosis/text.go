@@ -8,8 +8,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/progress"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
 // maxNames limits the names in a list.
@@ -21,19 +21,6 @@ func Seconds(d time.Duration) string {
 		return fmt.Sprintf("%.1f s", max(d, 0).Seconds())
 	}
 	return fmt.Sprintf("%.0f s", d.Seconds())
-}
-
-// NoSuch returns a message that a topic or group does not exist, which suggests a similar name if known has one.
-func NoSuch(kind, name string, known []string) string {
-	return fmt.Sprintf("%s %s does not exist", kind, name) + suggestion(name, known)
-}
-
-func suggestion(name string, known []string) string {
-	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == name })
-	if meant := spelling.Nearest(name, slices.Values(others)); meant != "" {
-		return "; did you mean " + meant + "?"
-	}
-	return ""
 }
 
 func endSentence(text string) string {
@@ -53,7 +40,7 @@ func placesText(places []progress.Place) string {
 
 func namesText(names []string) string {
 	if len(names) > maxNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
+		return phrase.FirstOf(names, maxNames)
 	}
 	return strings.Join(names, " and ")
 }

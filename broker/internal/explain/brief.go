@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/account"
 	"github.com/oncelog/oncelog/internal/library"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -99,7 +100,7 @@ func moreLike(entry []Explanation) string {
 		for _, x := range entry[1:] {
 			starts = append(starts, x.Range.start())
 		}
-		return " (also at " + protocol.Printable(firstOf(starts, maxStarts)) + ")"
+		return " (also at " + protocol.Printable(phrase.FirstOf(starts, maxStarts)) + ")"
 	}
 	return fmt.Sprintf(" (and %d more like this)", len(entry)-1)
 }

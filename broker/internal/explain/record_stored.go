@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -121,8 +122,8 @@ func (s *Stretch) offsets(partition int32, first, last int64) string {
 
 // someOf joins the first few names, and counts the others.
 func someOf(names []string) string {
-	if more := len(names) - maxNamed; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), more)
+	if len(names) > maxNamed {
+		return phrase.FirstOf(names, maxNamed)
 	}
 	return strings.Join(names, " and ")
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/progress"
 	"github.com/oncelog/oncelog/broker/internal/readers"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
@@ -209,15 +209,7 @@ func describeGaps(gaps map[string][]string) (unknown []string) {
 }
 
 // firstNames lists the first three names, and counts the others.
-func firstNames(names []string) string { return firstOf(names, 3) }
-
-// firstOf lists at most limit names, and counts the others.
-func firstOf(names []string, limit int) string {
-	if len(names) > limit {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
-	}
-	return strings.Join(names, ", ")
-}
+func firstNames(names []string) string { return phrase.FirstOf(names, 3) }
 
 func (p *readership) candidate(problem Problem, f readers.Finding, reader *readers.Reader, at int64) *candidate {
 	e := event.Of(event.Reader)

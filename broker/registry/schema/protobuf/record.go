@@ -13,6 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // maxListed limits how many messages an error names.
@@ -102,10 +104,7 @@ func listNames(messages []protoreflect.MessageDescriptor) string {
 	for _, m := range messages[:min(len(messages), maxListed)] {
 		names = append(names, string(m.FullName()))
 	}
-	if len(messages) > maxListed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(messages)-maxListed)
-	}
-	return strings.Join(names, ", ")
+	return phrase.AndMore(strings.Join(names, ", "), len(messages)-maxListed)
 }
 
 // WithMessage returns a schema whose Encode writes the named message, or the first one for "". The name may omit the

@@ -17,6 +17,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // ClusterCommand returns the command "oncelog cluster".
@@ -230,12 +231,9 @@ func printStatus(a *cli.App, s ClusterStatus) error {
 // someOf formats a list of names as their count and the first ten names, or as "none".
 func someOf(names []string) string {
 	const shown = 10
-	switch n := len(names); {
-	case n == 0:
+	n := len(names)
+	if n == 0 {
 		return "none"
-	case n > shown:
-		return fmt.Sprintf("%d (%s and %d more)", n, strings.Join(names[:shown], " "), n-shown)
-	default:
-		return fmt.Sprintf("%d (%s)", n, strings.Join(names, " "))
 	}
+	return fmt.Sprintf("%d (%s)", n, phrase.AndMore(strings.Join(names[:min(n, shown)], " "), n-shown))
 }

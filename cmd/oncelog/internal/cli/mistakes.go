@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
@@ -135,11 +136,10 @@ func NoSuch(kind, name string, known []string) string {
 }
 
 func noSuch(kind, name string, known []string) string {
-	text := fmt.Sprintf("%s %s does not exist", kind, name)
-	meant := spelling.Nearest(name, slices.Values(known))
+	text := phrase.NoSuch(kind, name, known)
 	switch {
-	case meant != "":
-		return text + "; did you mean " + meant + "?"
+	case phrase.DidYouMean(name, known) != "":
+		return text
 	case len(known) == 0:
 		return text + "; there are no " + kind + "s yet"
 	case len(known) > 5:

@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -110,11 +111,7 @@ func InLine(text string) string { return protocol.Printable(text) }
 func ListOf(names []string, n int) string {
 	const most = 3
 	shown := names[:min(len(names), most)]
-	text := InLine(strings.Join(shown, ", "))
-	if n > len(shown) {
-		text += fmt.Sprintf(" and %d more", n-len(shown))
-	}
-	return text
+	return phrase.AndMore(InLine(strings.Join(shown, ", ")), n-len(shown))
 }
 
 // A TopicPartition identifies a partition of a topic.

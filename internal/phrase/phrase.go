@@ -1,0 +1,37 @@
+// Package phrase formats the phrases that the messages of several packages share: a shortened list, and a name that does not exist.
+package phrase
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/protocol/spelling"
+)
+
+// FirstOf joins at most limit names with commas, and counts the others: "a, b and 3 more".
+func FirstOf(names []string, limit int) string {
+	return AndMore(strings.Join(names[:min(len(names), limit)], ", "), len(names)-limit)
+}
+
+// AndMore appends "and N more" to a list of names if more is positive.
+func AndMore(list string, more int) string {
+	if more <= 0 {
+		return list
+	}
+	return fmt.Sprintf("%s and %d more", list, more)
+}
+
+// NoSuch returns the message that a name of some kind, such as a topic, does not exist. It ends with the result of [DidYouMean].
+func NoSuch(kind, name string, known []string) string {
+	return fmt.Sprintf("%s %s does not exist%s", kind, name, DidYouMean(name, known))
+}
+
+// DidYouMean returns "; did you mean X?" with the other known name that is nearest to name, or "" if none is near.
+func DidYouMean(name string, known []string) string {
+	others := slices.DeleteFunc(slices.Clone(known), func(other string) bool { return other == name })
+	if meant := spelling.Nearest(name, slices.Values(others)); meant != "" {
+		return "; did you mean " + meant + "?"
+	}
+	return ""
+}
