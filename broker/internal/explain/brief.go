@@ -184,7 +184,15 @@ func (x *Explanation) briefRetry() (cause, do string) {
 		how, do = "without idempotence", x.library.Reword(library.SetIdempotence)
 	}
 	if isRetry {
-		cause += fmt.Sprintf(", and %s retried %s", x.Batch.Who(), how)
+		cause += fmt.Sprintf(", and %s retried %s", senderName(x.Batch.Who()), how)
 	}
 	return cause, do
+}
+
+// senderName returns the name of a client in a sentence, where the client id of oncelog's commands would read as the broker.
+func senderName(id string) string {
+	if id == commandClientID {
+		return "the oncelog CLI"
+	}
+	return id
 }

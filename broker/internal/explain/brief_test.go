@@ -72,3 +72,15 @@ func TestTheBriefTextSaysItOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestARetryOfTheCommandLineDoesNotReadAsTheBrokers(t *testing.T) {
+	for client, name := range map[string]string{"shop": "shop", "oncelog": "the oncelog CLI"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, keepForever)
+			producer := s.behindFaults("lose-response")
+			producer.name = client
+			producer.play("a / a")
+			wantPhrases(t, s.brief(), ", and "+name+" retried without idempotence")
+		})
+	}
+}
