@@ -3,7 +3,6 @@ package cmd_test
 import (
 	"go/parser"
 	"go/token"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,8 +10,8 @@ import (
 	"testing"
 )
 
-// goFile matches file names such as store.go, but nothing in NN_name.go.
-var goFile = regexp.MustCompile(`\b[a-z][a-z0-9_]*\.go\b`)
+// goFile matches file names such as store.go and patterns such as forgetful*.go, but nothing in NN_name.go.
+var goFile = regexp.MustCompile(`\b[a-z][a-z0-9_]*\*?\.go\b`)
 
 // namedFiles returns the Go files that the package comment in the file at path names. It includes the comments between the
 // package clause and the first declaration, where the packages for users list their files.
@@ -33,6 +32,16 @@ func namedFiles(t *testing.T, path string) (names []string) {
 	return names
 }
 
+// filesBeside returns the files in the directory of path that match a name or a pattern.
+func filesBeside(t *testing.T, path, pattern string) []string {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join(filepath.Dir(path), pattern))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
 // TestPackageCommentsNameFilesThatExist checks that every file named in a package comment exists.
 func TestPackageCommentsNameFilesThatExist(t *testing.T) {
 	named := 0
@@ -40,7 +49,7 @@ func TestPackageCommentsNameFilesThatExist(t *testing.T) {
 		path := filepath.Join("..", filepath.FromSlash(name))
 		for _, one := range namedFiles(t, path) {
 			named++
-			if _, err := os.Stat(filepath.Join(filepath.Dir(path), one)); err != nil {
+			if len(filesBeside(t, path, one)) == 0 {
 				t.Errorf("the package comment in %s names %s, which is not in that folder", name, one)
 			}
 		}
@@ -53,28 +62,26 @@ func TestPackageCommentsNameFilesThatExist(t *testing.T) {
 // numberedHandler matches the files that handle one API key, such as 00_produce.go.
 var numberedHandler = regexp.MustCompile(`^[0-9]+_`)
 
-// TestBrokerCommentNamesEveryFile checks that the package comments of the broker and its parts name every non-test Go file
-// of their package. The numbered handlers share one entry.
-func TestBrokerCommentNamesEveryFile(t *testing.T) {
+// TestFileMapsNameEveryFile checks that the package comments of replication, of the broker and of its parts name every
+// non-test Go file of their package. The numbered handlers share one entry.
+func TestFileMapsNameEveryFile(t *testing.T) {
+	checkFileMap(t, filepath.Join("..", "replication", "node.go"))
 	for _, dir := range []string{".", "internal/settings", "internal/access", "internal/server", "internal/membership"} {
-		checkFileMap(t, filepath.Join("..", "broker", dir))
+		checkFileMap(t, filepath.Join("..", "broker", dir, "doc.go"))
 	}
 }
 
-func checkFileMap(t *testing.T, dir string) {
+// checkFileMap checks the package comment in the file at path.
+func checkFileMap(t *testing.T, path string) {
 	t.Helper()
-	named := namedFiles(t, filepath.Join(dir, "doc.go"))
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
+	named := []string{path}
+	for _, pattern := range namedFiles(t, path) {
+		named = append(named, filesBeside(t, path, pattern)...)
 	}
-	for _, entry := range entries {
-		name := entry.Name()
-		if filepath.Ext(name) != ".go" || name == "doc.go" || strings.HasSuffix(name, "_test.go") || numberedHandler.MatchString(name) {
-			continue
-		}
-		if !slices.Contains(named, name) {
-			t.Errorf("the package comment of %s does not name %s: add it to the file map in doc.go", dir, name)
+	for _, file := range filesBeside(t, path, "*.go") {
+		name := filepath.Base(file)
+		if !strings.HasSuffix(name, "_test.go") && !numberedHandler.MatchString(name) && !slices.Contains(named, file) {
+			t.Errorf("the package comment in %s does not name %s: add it to the map of files", path, name)
 		}
 	}
 }

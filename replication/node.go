@@ -11,19 +11,24 @@
 // An append passes through these files in order:
 //
 //	partition.go          Append checks the request and waits for the result
+//	proposal.go           the request to append one entry, with its progress and result
 //	submit.go             the proposer queues it; the caller may have to run the next round
 //	rounds.go             the proposer passes a round of checked batches to the group
 //	check.go              decides for each batch: accepted, duplicate or rejected
 //	only_member.go        without other members, the caller stores and applies the round itself, and nothing is sent
-//	store.go              Raft's LogStore writes the batches to the partition's log
+//	store.go              Raft's LogStore writes the batches to the partition's log; sync_due.go decides when to sync
 //	transport.go          Raft's Transport sends them to the followers, through pipeline.go; request.go sends one request
+//	send_buffer.go        the record bytes of one request to a follower
+//	throttle.go           limits the requests to followers that are catching up
+//	quiesce.go            holds back the empty requests of an idle group
 //	receive.go            a follower's Raft receives them
 //	fsm.go                Raft's FSM: a committed index raises the high watermark
+//	events.go             emits the partition's events
 //
 // Elections:
 //
 //	detector.go           notices that a leader is gone, and starts an election
-//	replica_status.go     queries the other voters for their state of the group
+//	replica_status.go     queries the other voters for their state of the group; replica_status_wire.go encodes it
 //	election_decision.go  decides whether this replica campaigns
 //	leaderless.go         the order of the candidates, and the warning if none wins
 //	election.go           starts a campaign, but only while Raft is idle
@@ -38,15 +43,23 @@
 //	node.go               all partitions of a broker; lifecycle.go opens and closes one
 //	group.go              starts and stops the group of a replica, with Raft or without
 //	founding.go           a partition without other replicas has no group before its first use
-//	slots.go              Raft's term and vote on disk; stable.go is Raft's StableStore
+//	slots.go              Raft's term and vote on disk; slot_copy.go encodes them, and stable.go is Raft's StableStore
+//	run_record.go         detects that the node's previous run ended without a clean shutdown
 //	disk_origin.go        since when the node has had its disk
+//	configuration.go      the encoding of a group's members in the log
 //	reassign.go           decides how voters are replaced; members.go does a step of it
 //	removed.go            the state that remains of a replica that has moved away
 //	follower_progress.go  the leader's record of its followers' progress; insync.go is the ISR
 //	read_lease*.go        when a follower may serve readers, and how it learns of commits promptly
+//	snapshot.go           Raft's SnapshotStore: the boundary of what retention or compaction has changed
 //	install.go            transfers the files of a compacted log to a follower
 //	recovery.go           unclean recovery, when a majority is lost permanently
 //	maintain.go           retention, compaction, expiry of producers, flushes
+//	calls.go              dispatches the calls between nodes
+//	errors.go             the errors that callers can distinguish
+//	logger.go             forwards Raft's messages to slog
+//	instant.go            the time at which an event last occurred
+//	wakeup.go             wakes the goroutines that wait for an event
 package replication
 
 import (
