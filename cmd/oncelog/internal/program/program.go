@@ -17,11 +17,11 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/check"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/control"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/failures"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/logdump"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/scripts"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/trycmd"
 	"github.com/oncelog/oncelog/internal/manual"
 )
 
@@ -103,7 +103,7 @@ func RootCommand(a *cli.App) *cobra.Command {
 	}{
 		{"Begin here:", []*cobra.Command{
 			serve.DevCommand(a), control.FaultCommand(a), admin.WhyCommand(a),
-			trycmd.TryCommand(a), trycmd.DemoCommand(a), check.ConformanceCommand(a),
+			failures.TryCommand(a), failures.DemoCommand(a), check.ConformanceCommand(a),
 		}},
 		{"Test your program:", []*cobra.Command{
 			control.WaitCommand(a), records.SaveCommand(a), control.ClearCommand(a), control.ResetCommand(a), control.ClockCommand(a),

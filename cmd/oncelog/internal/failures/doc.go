@@ -1,5 +1,5 @@
-// Package trycmd has the commands try and demo, which show what failures do to a program. The packages try and demo do
-// the work.
+// Package failures has the commands try and demo, which show what failures do to a program. The packages try and demo
+// do the work.
 //
 //	try.go        oncelog try
 //	try_input.go  reads the input of --data; try_json.go tells records from a fixture
@@ -7,4 +7,4 @@
 //	browser.go    opens a report in the browser
 //	demo.go       oncelog demo
 //	demo_narrator.go  prints the steps and results of a demo
-package trycmd
+package failures

@@ -1,4 +1,4 @@
-package trycmd
+package failures
 
 import (
 	"bufio"
