@@ -96,7 +96,7 @@ func TestAChangeThatLosesRecordsDoesNotHelp(t *testing.T) {
 	}
 }
 
-// Each verdict names the failures that the results of make interop hold for its client library.
+// The section of each verdict names the failures that the results of make interop hold for its client library.
 func TestVerdictsCarryTheFailuresOfTheirClient(t *testing.T) {
 	root := filepath.Join("..", "..")
 	all, err := readFrameworks(root)
@@ -111,17 +111,24 @@ func TestVerdictsCarryTheFailuresOfTheirClient(t *testing.T) {
 		"idempotence": "idempotence", "read-committed": "read_committed", "transactions": "transactions",
 		"pipeline": "consume-transform-produce", "shutdown": "clean-shutdown",
 	}
+	page, err := render(all)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, r := range rowsOf(all) {
+		above, _, found := strings.Cut(page, "\n| **["+r.Name+"](")
+		if !found {
+			t.Fatalf("%s has no row", r.Name)
+		}
+		above = above[strings.LastIndex(above, "\n### "):]
 		for guarantee, anchor := range anchors {
 			cell := regexp.MustCompile(`(?i)/` + r.Client + `-[\d.]+/` + guarantee + `/`)
 			broken := false
 			for name, result := range recorded {
 				broken = broken || result.Broken > 0 && cell.MatchString(name)
 			}
-			for _, program := range programs {
-				if got := r.Conditions(program); r.together(program).Tries > 0 && strings.Contains(got, "#"+anchor+")") != broken {
-					t.Errorf("%s, %s: %s broke %s: %t, but the conditions are %q", r.Name, program, r.Client, guarantee, broken, got)
-				}
+			if strings.Contains(above, "#"+anchor+")") != broken {
+				t.Errorf("%s: %s broke %s: %t, but its section begins with %q", r.Name, r.Client, guarantee, broken, above)
 			}
 		}
 	}

@@ -55,16 +55,16 @@ func judgeAndRead(t *testing.T, j *judge, f *framework, program string, texts ..
 func TestThePageIsWrittenAfterEachVerdict(t *testing.T) {
 	j, f := fakeJudge(t, `printf '{"runs":5,"planned":5,"effects":[{"name":"receipts","doubled_run":1}],"tried":[{"what":"%s"}]}' "$*"`)
 	judgeAndRead(t, j, f, "default", "**at least once** (", "--seed 1 -- sh -c exec java -XX:SharedArchiveFile=default.jsa -jar a.jar",
-		"!--budget", "!old kill", "old pause", "budget of one minute", "in other tests, Lib 1.0 broke [idempotence](clients.md#idempotence))")
+		"!--budget", "!old kill", "old pause", "budget of one minute", "in other tests, Lib 1.0 broke [idempotence](clients.md#idempotence).")
 	if got := (selection{soFar: true}).programs(f, "new"); !slices.Equal(got, []string{"safe"}) {
 		t.Errorf("-so-far goes on with %q", got)
 	}
-	judgeAndRead(t, j, f, "safe", "exec ./safe", "!old pause", "!budget of one minute", "| 5, 5 |")
+	judgeAndRead(t, j, f, "safe", "exec ./safe", "!old pause", "!budget of one minute", "| 5 |", "!| 9 |")
 }
 
 func TestAMissedHarmGetsASecondSeed(t *testing.T) {
 	j, f := fakeJudge(t, `echo '{"runs":5,"planned":6,"untried":1,"effects":[{"name":"receipts"}]}'`)
-	judgeAndRead(t, j, f, "safe", "**effectively once so far**", "| 9, 10 |")
+	judgeAndRead(t, j, f, "safe", "**effectively once so far**", "| 9 |", "| 10 |")
 	if got := (selection{soFar: true}).programs(f, "new"); !slices.Equal(got, []string{"default"}) {
 		t.Errorf("-so-far goes on with %q", got)
 	}

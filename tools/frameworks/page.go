@@ -11,12 +11,12 @@ import (
 	"github.com/oncelog/oncelog/tools/try/conditions"
 )
 
-// page is the first part of docs/results/frameworks.md, without its table.
+// page is the first part of docs/results/frameworks.md, without its tables.
 //
 //go:embed page.md.tmpl
 var page string
 
-// A row is one framework's row in the table.
+// A row is a framework with the verdicts of its two programs.
 type row struct {
 	*framework
 	Default, Safe judged
@@ -43,7 +43,7 @@ func (r row) Conditions(program string) string {
 	if r.together(program).Tries == 0 {
 		return ""
 	}
-	return conditions.Describe(tries, r.Known[program], r.Caveats[program], r.framework.failures)
+	return conditions.Describe(tries, r.Known[program], r.Caveats[program])
 }
 
 // Cell returns the cell of j. If the client library has broken its guarantee in the other tests of consume, transform, produce,
@@ -112,6 +112,25 @@ func (rows table) HasShortTries() bool {
 	return slices.ContainsFunc(rows, func(r row) bool {
 		return slices.ContainsFunc(r.Verdicts, func(v verdict) bool { return v.Planned == 0 && !v.Dropped && r.together(v.Program).isSoFar() })
 	})
+}
+
+// A section holds the frameworks that are built on one client library.
+type section struct {
+	Client   string
+	Failures string // of Client, which are a condition of all verdicts in the section
+	Rows     table
+}
+
+// Sections groups the rows by their client library, in the order in which the libraries first occur.
+func (rows table) Sections() (all []section) {
+	for _, r := range rows {
+		i := slices.IndexFunc(all, func(s section) bool { return s.Client == r.Client })
+		if i < 0 {
+			i, all = len(all), append(all, section{Client: r.Client, Failures: r.framework.failures})
+		}
+		all[i].Rows = append(all[i].Rows, r)
+	}
+	return all
 }
 
 // rowsOf returns a table row for each framework that has verdicts.

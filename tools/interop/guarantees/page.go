@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -121,81 +120,6 @@ func (a *archive) defaults() string {
 		text += row(l.Facts["title"], l.Version, l.Facts["acks"], l.Facts["idempotence"], "`"+l.Facts["isolation"]+"`")
 	}
 	return text
-}
-
-// details returns the table of a guarantee's situations, and those of its failures and of its cells without a verdict.
-// A situation in which every library keeps the guarantee without a condition gets no row, and is named below the table.
-func (a *archive) details(guarantee string) string {
-	titles := []string{"situation", "attempts"}
-	for _, l := range a.libraries {
-		titles = append(titles, l.Facts["title"])
-	}
-	var rows, allKept, failures, doubts []string
-	for _, s := range situations {
-		if s.guarantee != guarantee {
-			continue
-		}
-		texts := []string{s.name, strconv.Itoa(s.attempts)}
-		for _, l := range a.libraries {
-			c, note := cell{library: l, situation: s}, ""
-			switch m, own := a.mark(c), a.oncelog[c.name()]; {
-			case m == cross:
-				failures = append(failures, a.failure(c))
-			case m == unknown && own.Broken > 0:
-				doubts = append(doubts, row(c.selector(), "seen only on oncelog, in "+own.count()+": "+own.Example))
-			case m == unknown && own.Unfinished:
-				doubts = append(doubts, row(c.selector(), "`"+strings.NewReplacer("`", "'", "|", `\|`).Replace(own.Error)+"`"))
-			case m == tick && own.Partial > 0:
-				note = " " + ifYouAbort
-			case m == tick && own.Reported > 0:
-				note = " error"
-			}
-			texts = append(texts, a.mark(c).String()+note)
-		}
-		if slices.ContainsFunc(texts[2:], isNotable) {
-			rows = append(rows, row(texts...))
-		} else {
-			allKept = append(allKept, fmt.Sprintf("%s (%d)", s.name, s.attempts))
-		}
-	}
-	text := header(titles...) + strings.Join(rows, "")
-	if len(allKept) > 0 {
-		text += "\n" + `Each library has "✓", "✓ error" or "–" in the other situations (attempts in parentheses): `
-		text += strings.Join(allKept, "; ") + ".\n"
-	}
-	text += optionalTable(failures, "`CELLS=`", "what happened", "tested workaround")
-	return text + optionalTable(doubts, "no verdict", "reason")
-}
-
-// isNotable reports whether the text of a cell shows a failure, a condition, or that there is no verdict.
-func isNotable(text string) bool {
-	return !slices.Contains([]string{notOffered.String(), tick.String(), tick.String() + " error"}, text)
-}
-
-// optionalTable returns a table with the sorted rows, or "" without rows.
-func optionalTable(rows []string, titles ...string) string {
-	if len(rows) == 0 {
-		return ""
-	}
-	slices.Sort(rows)
-	return "\n" + header(titles...) + strings.Join(rows, "")
-}
-
-// selector returns the value of CELLS that runs the cell, as Markdown.
-func (c cell) selector() string {
-	_, name, _ := strings.Cut(c.name(), "/")
-	return "`" + name + "`"
-}
-
-// failure returns the row of a broken cell. It names a workaround only if that kept the guarantee on both brokers.
-func (a *archive) failure(c cell) string {
-	advice := "none"
-	for _, variant := range c.variants() {
-		if a.oncelog[variant.name()].isTick() && a.kafka[variant.name()].isTick() {
-			advice = variant.workaround.advice
-		}
-	}
-	return row(c.selector(), a.kafka[c.name()].Example, advice)
 }
 
 // pages returns the new text of each page by its path.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,7 +82,7 @@ func TestThePageClaimsOnlyWhatWasSeen(t *testing.T) {
 		for _, cell := range cells {
 			a.oncelog[cell.name()], a.kafka[cell.name()] = c.own, c.onKafka
 		}
-		if got, text := a.mark(cells[0]), a.failure(cells[0]); got != c.want || strings.Contains(text, oneSend.advice) != c.advised {
+		if got, text := a.mark(cells[0]), a.advice(cells[0]); got != c.want || (text == oneSend.advice) != c.advised {
 			t.Errorf("%+v: got %s and %s", c, got, text)
 		}
 	}
@@ -144,23 +145,41 @@ func TestAShortCellCarriesItsCondition(t *testing.T) {
 	}
 }
 
-func TestOnlyPlainTicksLoseTheirRow(t *testing.T) {
+func TestOnlyTicksHaveNoRow(t *testing.T) {
 	for _, c := range []struct {
 		own, onKafka result
 		hasRow       bool
 	}{
 		{own: result{Kept: 1}},
 		{own: result{Kept: 1, Reported: 1}},
-		{own: result{Kept: 1, Partial: 1}, hasRow: true},
 		{own: result{Broken: 1}, onKafka: result{Broken: 1}, hasRow: true},
+		{own: result{Broken: 1}, hasRow: true},
 		{hasRow: true},
 	} {
 		a := allKept(t)
 		first := cellsOf(a.libraries...)[0]
 		a.oncelog[first.name()], a.kafka[first.name()] = c.own, c.onKafka
-		text := a.details(first.situation.guarantee)
-		if strings.Contains(text, "\n| "+first.situation.name+" | ") != c.hasRow || !strings.Contains(text, first.situation.name) {
+		if text := a.details(first.situation.guarantee); strings.Contains(text, inName.Replace(first.situation.name)) != c.hasRow {
 			t.Errorf("%+v: got\n%s", c, text)
+		}
+	}
+}
+
+func TestEachBrokenCellIsInOneRowWithItsWorkaround(t *testing.T) {
+	a := loadStored(t)
+	for _, c := range cellsOf(a.libraries...) {
+		var got, want []string
+		for _, b := range a.bugs(c.situation.guarantee) {
+			namesSituation := slices.Contains(b.situations, "`"+inName.Replace(c.situation.name)+"`")
+			if namesSituation && slices.Contains(b.libraries, c.library.Facts["title"]) {
+				got = append(got, b.advice)
+			}
+		}
+		if a.mark(c) == cross {
+			want = []string{a.advice(c)}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got the workarounds %q, want %q", c.name(), got, want)
 		}
 	}
 }

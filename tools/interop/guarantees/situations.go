@@ -16,7 +16,7 @@ const (
 	shutdown     = "shutdown"
 )
 
-// A situation is a row of a table.
+// A situation is what happens to a library in one cell.
 type situation struct {
 	guarantee, name string
 	condition       string // follows a cross in the short table
