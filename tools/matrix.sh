@@ -1,6 +1,6 @@
 #!/bin/bash
 # matrix.sh [FOLDER]: the conformance suite against oncelog (one node and three), Apache Kafka, kfake and librdkafka's mock cluster, one
-# after the other, and docs/results/conformance-matrix.md from what they answered. Needs bin/oncelog (make build), java, mvn, go and python3; the
+# after the other. It writes docs/results/conformance-matrix.md and .tsv. Needs bin/oncelog (make build), java, mvn, go and python3; the
 # reports stay in FOLDER. Environment: PORT (30400; Kafka takes the next five too), KAFKAS ("version transaction.version"; several with
 # commas between), RESUME (1: keep the reports in FOLDER that are complete, and test only the other targets).
 set -eu
@@ -81,22 +81,25 @@ if pending "librdkafka's mock cluster" librdkafka-mock; then
   judge "127.0.0.1:$PORT" --parallel 1 --timeout 10s --start "exec '$CACHE/python/bin/python' '$here/interop/python/mock_cluster.py' 127.0.0.1:$PORT 2>/dev/null"
 fi
 "$oncelog" conformance matrix "${columns[@]}" >"$scratch/tables.md"
-{ cat <<'HEAD'
+go run -C "$here" ./matrix "$scratch/cases.tsv" <"$scratch/tables.md" >"$scratch/totals.md"
+cp "$scratch/cases.tsv" "$root/docs/results/conformance-matrix.tsv"
+cat >"$root/docs/results/conformance-matrix.md" <<PAGE
 # Conformance results
 
-Each row below is one of Kafka's delivery rules, and each column a broker. ✓: the broker keeps the rule. –: the broker does not offer what the rule needs (a version, a feature, a login, a number of brokers, or racks). "setup fails": the broker failed before the case reached its rule.
+Each case of the conformance suite checks one of Kafka's rules. The table counts the verdicts of each broker, and [conformance-matrix.tsv](conformance-matrix.tsv) has the rule, the level and the verdicts of every case.
+
+$(cat "$scratch/totals.md")
+
+- *Differs*: the broker differs from Kafka in a rule whose [level](../reference/conformance.md#levels) allows that.
+- *Not offered*: the broker lacks what the rule needs: a version, a feature, a login, a number of brokers, or racks. That includes \`txn/overflow\` and \`endurance\` if a broker needed more than five minutes, and \`compaction\` if it did not compact in time.
+- *Setup fails*: the broker failed before the case reached its rule.
 
 **Another broker, such as Redpanda or a hosted service?** We have not tested one yet. To see whether yours keeps the rules, [run the same cases against it](../guides/check-a-broker.md). This takes a few minutes at most, and deletes the topics and groups that it creates.
 
-## Results
+## Method
 
-`make matrix` writes this page. It tests the brokers on one machine, one after the other, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
+\`make matrix\` writes this page and the TSV file. It tests the brokers on one machine, one after the other, with \`--destructive\`, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
 kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
 The mock cluster supports only a few requests, and accepts any sequence number.
-The rules `txn/overflow` and `endurance` are also marked – if a broker needed more than five minutes, and `compaction` if it did not compact in time.
-For `crash`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
-The column "oncelog" stands for its three targets. If only some of them offer what a rule needs, the cell names them.
-
-HEAD
-  go run -C "$here" ./matrix <"$scratch/tables.md"; } >"$scratch/matrix.md"
-cp "$scratch/matrix.md" "$root/docs/results/conformance-matrix.md"
+For \`crash\`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
+PAGE

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"encoding/csv"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -307,19 +308,29 @@ func TestMatrixHasARowACase(t *testing.T) {
 
 // Each rule in the published conformance matrix has the title that its case has today.
 func TestPublishedMatrixHasTheCurrentTitles(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/results/conformance-matrix.md")
+	raw, err := os.ReadFile("../../docs/results/conformance-matrix.tsv")
 	if err != nil {
 		t.Fatal(err)
 	}
+	reader := csv.NewReader(bytes.NewReader(raw))
+	reader.Comma = '\t'
+	published, err := reader.ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	titles := map[string]string{}
+	for _, row := range published {
+		titles[row[0]] = row[1]
+	}
 	rows := 0
 	for _, c := range conformance.Cases() {
-		_, row, listed := strings.Cut(string(raw), "\n| "+c.ID+" | ")
+		title, listed := titles[c.ID]
 		if !listed { // the case is newer than the matrix
 			continue
 		}
 		rows++
-		if title, _, _ := strings.Cut(row, " | "); title != escapeMarkdown(c.Title) {
-			t.Errorf("the matrix has %s as %q, want %q", c.ID, title, escapeMarkdown(c.Title))
+		if title != c.Title {
+			t.Errorf("the matrix has %s as %q, want %q", c.ID, title, c.Title)
 		}
 	}
 	if rows == 0 {
