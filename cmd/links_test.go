@@ -19,7 +19,7 @@ var (
 
 // TestLinksLeadSomewhere checks that the files and headings that the documentation links to exist.
 func TestLinksLeadSomewhere(t *testing.T) {
-	for _, name := range files(t, ".md") {
+	for _, name := range slices.Concat(files(t, ".md"), filesBelow(t, "tools/kafka", ".md")) {
 		text, _ := readPage(t, name)
 		for _, found := range link.FindAllStringSubmatch(text, -1) {
 			if outside.MatchString(found[1]) {

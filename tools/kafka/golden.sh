@@ -46,5 +46,5 @@ elif [ "$mode" = scripts ]; then
   grep -v '^2' "$scratch/raw.txt" >"$scratch/stdout.txt" # scripts do not read Java's log
   go run ./kafka/golden "${replace[@]}" record "$scratch/stdout.txt" "$golden/scripts.txt"
 else
-  go run ./kafka/golden "${replace[@]}" "$mode" "$scratch/raw.txt" "$golden/kafka.txt" "$golden/oncelog.txt" "$root/docs/reference/differences.md"
+  go run ./kafka/golden "${replace[@]}" "$mode" "$scratch/raw.txt" "$golden/kafka.txt" "$golden/oncelog.txt" "$golden/README.md"
 fi

@@ -46,7 +46,7 @@ func compare(ours, kafka, explained []step, reasons string) []verdict {
 		case !differs:
 			v.detail = diff(want.lines, s.lines)
 		case !strings.Contains(reasons, "| `"+why.why+"` |"):
-			v.detail = []string{"docs/reference/differences.md has no row `" + why.why + "`"}
+			v.detail = []string{"tools/kafka/golden/README.md has no row `" + why.why + "`"}
 		case why.text() != s.text():
 			v.detail = append([]string{"explained by " + why.why + ", but not as it is now:"}, diff(why.lines, s.lines)...)
 		default:

@@ -13,7 +13,7 @@ import (
 //	exit 0
 //
 // Lines that start with < are its input, with 1 its standard output, and with 2 its standard error. A line "why ID"
-// names the row of docs/reference/differences.md that explains why the step differs from Kafka's.
+// names the row of README.md that explains why the step differs from Kafka's.
 type step struct {
 	command string // with " (n)" appended if the same command ran before
 	why     string
