@@ -301,7 +301,7 @@ func (c *consumerTrial) try(t *testing.T, p consumerProgram) {
 }
 
 // For consumers that meet a record which they cannot process, why and the report of a failed test name what the requests prove, say
-// nothing false, and give advice that works.
+// nothing false, and give advice that works. After a change of the rules, run it with -consumers 40.
 func TestGeneratedConsumers(t *testing.T) {
 	seed := testseed.Get(t)
 	trial := &consumerTrial{runs: map[consumerProgram]*consumerRun{}, seen: map[string]int{}}

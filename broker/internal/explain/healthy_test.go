@@ -389,6 +389,8 @@ func (m *healthyRun) cleanUp() {
 	wantOnlyTheAccount(m.t, m.brief())
 }
 
+// Mixtures of healthy programs get no entry, apart from the true ones about lost offsets and about pauses before a first commit.
+// After a change of the rules, run it with -mixtures 300.
 func TestHealthyMixtures(t *testing.T) {
 	seed, seen := testseed.Get(t), map[string]int{}
 	for _, n := range sweep.Range(0, *mixtures) {

@@ -20,6 +20,7 @@ var (
 )
 
 // Each sequence mixes correct steps with one kind of faulty step, or with none. The clients' own records are the truth.
+// After a change of the rules, run it with -sequences 500.
 func TestRandomSequences(t *testing.T) {
 	seed, count, seen := testseed.Get(t), *sequences, map[string]int{}
 	if testing.Short() {

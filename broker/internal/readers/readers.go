@@ -1,5 +1,5 @@
 // Package readers finds out which group was sent which offsets of a partition. It is a pure function of the brokers'
-// history of fetches and of their events. A Fetch names no group, so decision 0512 explains how the group is found.
+// history of fetches and of their events. A Fetch names no group, so it is inferred; decision 0512 has the reasons.
 //
 //	owners.go     who had the partition, and when
 //	fit.go        how well a range of fetches fits an owner
