@@ -14,11 +14,12 @@ import (
 )
 
 const (
-	promisesPage     = "../docs/concepts/promises.md"
-	promiseTestsPage = "../docs/internals/guarantee-tests.md"
+	promisesPage     = "docs/concepts/promises.md"
+	rulesPage        = "docs/internals/guarantee-tests.md"
+	promiseTestsFile = "cmd/testdata/guarantee-tests.txt"
 )
 
-// Both pages have this many numbered guarantees. After them, the page of tests has this many named rules.
+// promisesPage has this many numbered guarantees, and rulesPage this many named rules.
 const (
 	numberedPromises = 41
 	namedPromises    = 50
@@ -31,64 +32,67 @@ type promise struct {
 	tests      []string // each is a directory, a space and a test name
 }
 
-var (
-	quoted      = regexp.MustCompile("`([^`]+)`")
-	promiseHead = regexp.MustCompile(`^([^*]+)\*\* \(([^)]+)\)\. `)
-)
+var promiseHead = regexp.MustCompile(`^([^*]+)\*\* \(([^)]+)\)\. `)
 
-// promiseEntries returns the list items of a page that begin with bold text, without the opening asterisks.
-func promiseEntries(t *testing.T, path string) []string {
+// documentedPromises returns the list items of a page that begin with bold text, without their tests. It fails the test unless
+// there are count of them.
+func documentedPromises(t *testing.T, page string, count int) (rows []promise) {
 	t.Helper()
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.Split(string(page), "\n- **")[1:]
-}
-
-// promises returns the documented guarantees and rules in order, each with its conditions and tests.
-// It fails the test unless both pages list the numbered guarantees in the same order.
-func promises(t *testing.T) (rows []promise) {
-	t.Helper()
-	numbered, testLists := promiseEntries(t, promisesPage), promiseEntries(t, promiseTestsPage)
-	if len(numbered) != numberedPromises {
-		t.Fatalf("%s has %d entries, want %d", promisesPage, len(numbered), numberedPromises)
-	}
-	for i, testList := range testLists {
-		entry := testList
-		if i < numberedPromises {
-			entry = numbered[i]
-		}
+	for _, entry := range strings.Split(readFile(t, page), "\n- **")[1:] {
 		head := promiseHead.FindStringSubmatch(entry)
 		if head == nil {
 			t.Fatalf("an entry must begin with its number or name, and its conditions: %s", entry)
 		}
-		row := promise{rule: head[1], conditions: strings.Split(head[2], ", ")}
-		_, tests, ok := strings.Cut(testList, "\n  - Tests: ")
-		if i < numberedPromises {
-			tests, ok = strings.CutPrefix(testList, row.rule+"**:")
-		}
-		if !ok {
-			t.Fatalf("entry %d of %s must have the tests of %q: %s", i+1, promiseTestsPage, row.rule, testList)
-		}
-		for _, m := range quoted.FindAllStringSubmatch(tests, -1) {
-			directory, names, _ := strings.Cut(m[1], " ")
-			for name := range strings.SplitSeq(names, " ") {
-				row.tests = append(row.tests, directory+" "+name)
+		rows = append(rows, promise{rule: head[1], conditions: strings.Split(head[2], ", ")})
+	}
+	if len(rows) != count {
+		t.Fatalf("%s has %d entries, want %d", page, len(rows), count)
+	}
+	return rows
+}
+
+// testedPromises returns the entries of promiseTestsFile, which have no conditions.
+func testedPromises(t *testing.T) (rows []promise) {
+	t.Helper()
+	for line := range strings.Lines(readFile(t, promiseTestsFile)) {
+		words := strings.Fields(line)
+		switch {
+		case len(words) == 0 || line[0] == '#':
+		case line[0] != '\t':
+			rows = append(rows, promise{rule: strings.TrimSpace(line)})
+		case len(rows) == 0 || len(words) < 2:
+			t.Fatalf("%s: want a directory and its tests, below a number or a name: %s", promiseTestsFile, line)
+		default:
+			row := &rows[len(rows)-1]
+			for _, name := range words[1:] {
+				row.tests = append(row.tests, words[0]+" "+name)
 			}
 		}
-		rows = append(rows, row)
+	}
+	return rows
+}
+
+// promises returns the documented guarantees and rules in order, each with its conditions and tests.
+// It fails the test unless promiseTestsFile has the same entries in the same order.
+func promises(t *testing.T) []promise {
+	t.Helper()
+	rows := slices.Concat(documentedPromises(t, promisesPage, numberedPromises), documentedPromises(t, rulesPage, namedPromises))
+	tested := testedPromises(t)
+	for i, row := range rows {
+		if i >= len(tested) || tested[i].rule != row.rule {
+			t.Fatalf("entry %d of %s must have the tests of %q", i+1, promiseTestsFile, row.rule)
+		}
+		rows[i].tests = tested[i].tests
+	}
+	if len(tested) > len(rows) {
+		t.Fatalf("%s has the entry %q, which no page has", promiseTestsFile, tested[len(rows)].rule)
 	}
 	return rows
 }
 
 func TestEveryRuleIsOnThePage(t *testing.T) {
-	rows := promises(t)
-	if len(rows) != numberedPromises+namedPromises {
-		t.Errorf("%d entries, want %d with numbers and %d with names", len(rows), numberedPromises, namedPromises)
-	}
 	seen := map[string]bool{}
-	for i, row := range rows {
+	for i, row := range promises(t) {
 		if i < numberedPromises && row.rule != strconv.Itoa(i+1) {
 			t.Errorf("entry %d has the number %q", i+1, row.rule)
 		}
@@ -117,11 +121,7 @@ func TestPromisesNameTestsThatExist(t *testing.T) {
 	packages := map[string]*testedPackage{}
 	for _, row := range promises(t) {
 		for _, name := range row.tests {
-			folder, test, ok := strings.Cut(name, " ")
-			if !ok {
-				t.Errorf("%s names %q, want a folder and a test", row.rule, name)
-				continue
-			}
+			folder, test, _ := strings.Cut(name, " ")
 			if packages[folder] == nil {
 				packages[folder] = readTests(t, folder)
 			}
