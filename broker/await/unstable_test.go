@@ -259,6 +259,7 @@ func (s stage) writeInTransaction(producer *kgo.Client, begins bool) int64 {
 var reads = flag.Int("reads", 10, "the number of reads in each case of TestReadsRightAfterACommit")
 
 // A coordinator responds before it writes the markers. This test runs in real time, so that a read can overtake them.
+// For a thorough check, pass -reads 1000 while another process competes for the CPU.
 func TestReadsRightAfterACommit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts clusters in real time")

@@ -13,6 +13,15 @@
 //	situations.go      the outages that they meet
 //	producer_trial.go  one situation, with all producers
 //	producer_check.go  the verdicts on producers
+//
+// Each producer of -producers is idempotent or writes one transaction, with TV1 in confluent-kafka and TV2 in Java. It sends five
+// records to one partition, in several batches, and closes. An outage is repeated until as many producers of confluent-kafka have
+// run as its situation requires; Java runs fewer beside them.
+//
+// A read_committed consumer must then get each acknowledged record of an idempotent producer and all records of each committed
+// transaction, once and in order, and nothing else. No producer may fail or hang, because its timeouts of 60 s are much longer than
+// an outage. The run also fails if, for one kind of producer, no outage met a pending first record. A failure for which
+// overtookItself holds is counted, but accepted. That never excuses a missing acknowledged record or a duplicate.
 package main
 
 import (

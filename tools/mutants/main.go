@@ -2,6 +2,9 @@
 //
 // It builds one program, bin/mutants/oncelog, in which MUTANT=n switches on mutant n. For each mutant that it draws,
 // it prints the id, the verdict, the case that failed, the place and the change. Run it with make mutants.
+//
+// A mutant makes a condition true or false, drops an operand, moves the boundary of a comparison, or removes a statement. The suite
+// runs in stages. A stage is left out if the change would have had no effect in its run without a mutant.
 package main
 
 import (

@@ -4,7 +4,8 @@
 # If root has no Chromium, it installs Debian's headless shell, which needs half the time of a whole Chromium.
 # axe-core, which checks accessibility, comes from npm into a cache outside of the repository.
 # If ONCELOG_INTERMITTENT names a file and there are no flags, each failed test is repeated once, alone. The names of those that
-# then pass are appended to that file. Only .ci/run sets it.
+# then pass are appended to that file. Only .ci/run sets it. Nothing is repeated after a panic, a timeout of the suite, or a failure
+# of the test that checks records for loss. out/ci/pages-first-attempt.log keeps the output of a failed first attempt.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../fetch.sh

@@ -1,5 +1,8 @@
 """Compares oncelog's Protobuf code with protoc and Google's library for Python. Start it with run.sh.
 
+The random files have four values each. They cover proto2 and proto3, several and nested messages, imports,
+recursion, maps, oneofs, enums, groups, extensions, well-known types and custom options.
+
 oncelog gets each random file as text, as the descriptor that protoc makes of it, and as its own normalized text.
 - Google's library reads the bytes that oncelog makes of its JSON, and the JSON that oncelog makes of its bytes.
   Both must be the original value, and the bytes must begin with the indexes of the message.

@@ -3,6 +3,17 @@
 For each service and rule, the test waits for the group and reads the receipts. It must
 pass for a correct service, and must not pass in silence if the log is wrong once the
 service has come to rest. One process runs all services of a client.
+
+A cell is one combination of:
+
+- A service that is correct, bills an order again after an error, or skips it. It gives
+  up on a commit after 1 s, and continues 100 ms later.
+- No transactions, or one of the two transaction protocols. librdkafka has only the
+  first, and its transactional producer runs with metadata.recovery.strategy=none.
+- A lost request or response, on a connection that closes or hangs; or a request or
+  response that is 2 s late.
+- Produce, the offset commit or EndTxn, for a single order, or for the first, second or
+  last of three.
 """
 
 import argparse
@@ -175,7 +186,9 @@ def check(
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("--program", default=str(HERE / "../../bin/oncelog"))
     parser.add_argument("--classpath", required=True, help="run.sh sets it")
     parser.add_argument("--parallel", type=int, default=7, help="cells at a time")

@@ -1,7 +1,17 @@
 """Checks that oncelog wait is never early, and that live consumers survive resets.
 
-Each kind of consumer has its own broker, and all kinds run in parallel, beside busy
-processes. A kind stops at its first failure in each of the two checks.
+Java and librdkafka run in classic, KIP-848 and share groups, and kafka-python in a
+classic group. Each kind of consumer has its own broker, and all kinds run in parallel,
+beside busy processes. Waits alternate between the command and HTTP.
+
+1. It starts a consumer with latest while the previous one is still closing, waits for
+   the member, writes to both partitions, and waits for the group.
+2. It resets to a fixture of 1 to 8 records under one live consumer with earliest, and
+   then waits and writes in the same way.
+
+After each round, the consumer must have received exactly the expected records, each
+once. A timeout, a note or a consumer that dies is a failure, too. A kind stops at its
+first failure in each of the two checks.
 """
 
 import argparse
@@ -209,7 +219,9 @@ def check(
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("--program", default=str(HERE / "../../bin/oncelog"))
     parser.add_argument("--classpath", required=True, help="run.sh sets it")
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS)

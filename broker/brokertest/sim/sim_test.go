@@ -9,6 +9,48 @@
 // Each seed has a process of its own (process_test.go). With the overlay of ../internal/repeatable, its run repeats exactly.
 //
 // It requires the build tag synctests, which makes franz-go's locks compatible with virtual time. Run it with make sim.
+//
+// # Plans
+//
+// The cluster has 1 to 5 brokers, founded together or grown from one, and 1 to 5 replicas. A plan also draws oncelog.fsync, the
+// delays of links and disks, and racks, in which readers and groups read from followers.
+//
+// The clients are idempotent and transactional producers, a pipeline, and classic, KIP-848 and share groups, the latter mostly with
+// a dead-letter topic. Others use compaction, DeleteRecords and retention. An administrator changes a setting, deletes groups and
+// restarts a static member. If no fault loses entries, the topics of one pipeline are deleted and recreated.
+//
+// These clients use franz-go, which waits for the response to its first batch. So every second plan also has producers with five
+// batches in flight from the first one on (pipeliner_test.go), with TV1, TV2 or no transactions. The run fails if a batch is stored
+// before an earlier one, apart from the exceptions of guarantee 6, or if a batch behind one that an outage has failed gets
+// OUT_OF_ORDER_SEQUENCE_NUMBER. In one plan of four, the other clients drop franz-go's habits too (package clientstyle). They time
+// out, raise their epoch, and go on after a failed transaction. They also use old request versions, eager groups, static members or
+// the new group protocol.
+//
+// A plan draws which kinds of faults are enabled, their rates, and how much they overlap. One plan in four has a pause that
+// outlasts a timer of the broker. A fault that loses entries becomes a kill if a majority of some partition's voters would then
+// have lost entries and not be in sync again, or if the first exception of guarantee 36 could apply.
+//
+// # Checks
+//
+// After the faults, a majority of the brokers must do without the others, which are killed, cut off in some way, or have a full
+// disk. In half of the plans, one broker of that majority has a slow disk or slow links meanwhile. Each partition that has a
+// majority of intact voters there must accept a write within progressTime, plus the time that guarantee 29 allows for the slowness,
+// or it is "stuck". Beside a slow broker, an offset commit may time out, but must then take effect.
+//
+// In one plan of twenty, the slowness is a disk that takes 0.5 to 5 s for each write and each sync. The clients' links are as slow,
+// so that the replicas can keep up. In half of those plans, the broker is killed. After this or an earlier fault, it must start
+// again within startOperations of these delays, and the time for the partitions begins then.
+//
+// When all faults have ended, moves must finish, and no leader epoch may have fallen. From conclusiveSeeds seeds on, the test also
+// fails if a kind of fault never happened, no follower served a record, or no dead letter was written.
+//
+// Throughout the run, a request is a "late-response" if it takes one second longer than its own timeout or Kafka's setting for it
+// (responses_test.go). Exempt are the requests of a broker whose own disk is slow, and those that Kafka holds too.
+//
+// Most plans end with an epilogue, which has no load. When a broker's return restores a majority, each partition of that majority
+// must accept a write within returnTime. The same bound applies when all brokers start, and when a broker joins. Partitions that
+// have lost all their copies must begin a higher leader epoch. Then all partitions must accept writes, and a new transaction must
+// become visible.
 package sim_test
 
 import (

@@ -39,7 +39,13 @@ const (
 
 // TestFloods sends, for each array of each request that the broker serves, a request with very many elements. The
 // broker's memory must stay bounded, its CPU time must grow about linearly, and it must keep serving another client.
-// docs/internals/testing.md describes the method.
+//
+// The elements all name one large object, such as a topic of 200 partitions or a group of 50 members, or each names another object
+// that does not exist. The broker is a process with an authorizer, and prlimit gives it 1 GiB and 1,024 open files. The constants
+// above are its bounds, and flood.judge compares its CPU time with that for a tenth of the elements.
+//
+// The costliest arrays are also sent with about as many elements as the broker accepts, and by several clients concurrently. The
+// broker must then stay alive and stop in time, but its memory and CPU time have no bound.
 func TestFloods(t *testing.T) {
 	long(t)
 	if _, err := exec.LookPath("prlimit"); err != nil || raceDetector() {

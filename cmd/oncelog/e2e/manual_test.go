@@ -18,7 +18,17 @@ import (
 	"time"
 )
 
-// TestManual runs the console blocks of the README and the manual, and compares their output. CONTRIBUTING.md has the rules.
+// TestManual runs the console blocks of the README and the manual, and compares their output by these rules:
+//
+//   - A command begins with "$ ", and continues after a backslash or in a here-document. The other lines are its standard output
+//     and standard error.
+//   - A line "..." stands for any lines, and "..." within a line for any text of that line. At the end of the output, it stands for
+//     the whole rest.
+//   - Times, durations, ports, producer ids and spacing may differ. Counts and offsets must be equal.
+//   - A command may fail only if the page shows FAIL or a line that begins with "oncelog: ".
+//   - oncelog dev runs until the next oncelog dev or the end of the page. Write its default addresses; the test replaces them with
+//     free ports.
+//   - Commands run in bash, in a temporary directory with a link to examples. Only go runs in the repository.
 func TestManual(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs all commands of the manual")

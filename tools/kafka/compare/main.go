@@ -1,11 +1,18 @@
 // Compare sends the same generated requests to Apache Kafka and to oncelog, and fails unless their results differ exactly as
-// known.txt says. tools/kafka/compare.sh starts Kafka and runs it, and docs/internals/testing.md has the method.
+// known.txt says. tools/kafka/compare.sh starts Kafka and runs it, and docs/internals/testing.md lists what it leaves out.
 //
 //   - requests_*.go have the templates, each of which creates some state and returns a request that is valid in it.
 //   - edges.go finds the fields of a request by reflection, and has their edge values. settings.go has those of settings.
 //   - probe.go and session.go send one changed request to one broker, and read back its effects.
 //   - observe.go reduces responses to error codes and values, and compares them.
 //   - comparison.go runs all probes, and judges the differences with the file that known.go parses.
+//
+// Both brokers run alone, with the same settings. A probe is a template's request with one field changed, which may be a field of a
+// record batch. It creates its own state on both brokers. Most probes run in the oldest and the newest version that both support.
+//
+// The tool compares the error codes and the offsets of the responses. It then reads back the topic with its settings and offsets,
+// the group, the transaction, the ACLs, the quotas or the user. A missing response is a difference, even if both brokers give none.
+// A closed connection counts as a refusal if the broker still responds on a new one.
 package main
 
 import (

@@ -6,6 +6,12 @@
 //	family [FLAG...] -draw 20        tries others, at random
 //	family [FLAG...] COMBINATION...  tries these, such as timer,after,retry,calls,no,many,numbers,finish,safe
 //	family [FLAG...] -record DIR [NAME...]  tries the programs of hazards.go, and stores their deciding runs
+//
+// The other lists have correct and faulty consumers that update or delete rows (updates.go), write to two topics in one request
+// (topics.go), commit by a timer (timers.go), or fail only with a backlog (backlog.go).
+//
+// The tries have no --quiet and no --match, and the command fails if a verdict differs from the truth. If the consumer has acks=1,
+// read_uncommitted or TV1, its verdict is right only with that condition beside it.
 package main
 
 import (

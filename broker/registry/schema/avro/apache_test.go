@@ -37,6 +37,11 @@ type response struct {
 
 // For random Avro schemas, the encoded records and canonical texts match those of Apache Avro's Java library, and both
 // accept or reject the same mutated schemas. The test is skipped without -classpath.
+//
+// The schemas have unions of records, logical types, defaults, recursion and maps, and five values each. Java and oncelog each
+// write every value and read what the other one wrote; Java also writes arrays and maps in blocks. The bytes must be equal, both
+// must read the original value, and oncelog's output must give the same bytes again. Java parses with the settings of Confluent's
+// registry. Defaults that only oncelog accepts are counted separately.
 func TestApacheAvro(t *testing.T) {
 	if *classpath == "" {
 		t.Skip("make avro-compare compares with Apache Avro")

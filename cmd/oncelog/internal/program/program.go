@@ -1,5 +1,14 @@
 // Package program assembles oncelog from its commands. version.go has the smallest one. The others are in the packages
-// beside this one, around the package cli; docs/internals/ARCHITECTURE.md lists them.
+// beside this one, around the package cli:
+//
+//	admin     topic, group, txn, acl, user, cluster and why
+//	records   produce, consume, find and save
+//	logdump   log
+//	serve     serve, dev, console, proxy and health
+//	control   wait, clear, reset, clock, fault and monitor
+//	check     conformance, verify and bench
+//	failures  try and demo
+//	scripts   Kafka's scripts and cub, for the container image
 package program
 
 import (
