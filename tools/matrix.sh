@@ -91,7 +91,7 @@ Each case of the conformance suite checks one of Kafka's rules. The table counts
 $(cat "$scratch/totals.md")
 
 - *Differs*: the broker differs from Kafka in a rule whose [level](../reference/conformance.md#levels) allows that.
-- *Not offered*: the broker lacks what the rule needs: a version, a feature, a login, a number of brokers, or racks. That includes \`txn/overflow\` and \`endurance\` if a broker needed more than five minutes, and \`compaction\` if it did not compact in time.
+- *Not offered*: the broker lacks what the rule needs: a version, a feature, a login, a number of brokers, or racks. That includes \`txn/overflow\` and \`endurance\` if they ran out of time, and \`compaction\` if it did not compact in time.
 - *Setup fails*: the broker failed before the case reached its rule.
 
 **Another broker, such as Redpanda or a hosted service?** We have not tested one yet. To see whether yours keeps the rules, [run the same cases against it](../guides/check-a-broker.md). This takes a few minutes at most, and deletes the topics and groups that it creates.
@@ -99,7 +99,7 @@ $(cat "$scratch/totals.md")
 ## Method
 
 \`make matrix\` writes this page and the TSV file. It tests the brokers on one machine, one after the other, with \`--destructive\`, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
-kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
+kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop. A case may take five minutes, but only one minute on kfake, and 10 s on the mock cluster.
 The mock cluster supports only a few requests, and accepts any sequence number.
 For \`crash\`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
 PAGE
