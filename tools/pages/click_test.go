@@ -10,15 +10,15 @@ import (
 )
 
 // aim is a script that finds the first visible element of a CSS selector, or of an XPath that starts with //. It waits
-// until the element is clickable and has not moved between two frames, and returns its position. If the page moves or
-// redraws the element and the click hits something else, the script suppresses that click.
-const aim = `(async path => {
+// until the element is clickable and has not moved between two frames, and returns its position, or [] after a timeout.
+// If the page moves or redraws the element and the click hits something else, the script suppresses that click.
+const aim = `(async (path, timeout) => {
 	const all = () => {
 		if (!path.startsWith('//')) return [...document.querySelectorAll(path)]
 		const found = document.evaluate(path, document, null, XPathResult.ORDERED_NODE_SNAPSHOT_TYPE)
 		return Array.from({ length: found.snapshotLength }, (_, i) => found.snapshotItem(i))
 	}
-	for (let before = ''; ; ) {
+	for (let before = '', end = performance.now() + timeout; performance.now() < end; ) {
 		await new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))
 		const element = all().find(e => e.checkVisibility() && !e.closest('[aria-disabled]')), box = element?.getClientRects()[0]
 		if (!box) continue
@@ -37,13 +37,17 @@ const aim = `(async path => {
 		}
 		before = place.join()
 	}
-})(%q)`
+	return []
+})(%q, %d)`
 
 // hit clicks the element that path, a CSS selector or an XPath, selects with the mouse, and retries if the click misses.
 func (tb *tab) hit(t *testing.T, path string) {
 	t.Helper()
 	for met := false; !met; met = eval[bool](t, tb, `window.met === true`) {
-		place := await[[2]float64](t, tb, fmt.Sprintf(aim, path))
+		place := await[[]float64](t, tb, fmt.Sprintf(aim, path, patience.Milliseconds()))
+		if len(place) == 0 {
+			tb.giveUp(t, fmt.Sprintf("%s cannot be clicked after %v", path, patience))
+		}
 		tb.do(t, chromedp.MouseClickXY(place[0], place[1]))
 	}
 }

@@ -35,27 +35,48 @@ func watch(t *testing.T, args ...string) (*tab, broker) {
 // toTell is the part of a tab's time that is reserved for reporting the page's content when a wait fails.
 const toTell = 10 * time.Second
 
-// until waits until a JavaScript expression, described by what, is true in the page. It fails the test if the tab's
-// deadline nears first; a wait that merely exceeds limit is recorded as late.
+// grace is the time, by a stopwatch, for which a wait may exceed its limit before the page counts as stuck.
+const grace = time.Minute
+
+// pollTime is the time after which a wait checks whether it must give up.
+const pollTime = 5 * time.Second
+
+// until waits until a JavaScript expression, described by what, is true in the page. It fails the test if the page is
+// stuck; a wait that merely exceeds limit is recorded as late.
 func (tb *tab) until(t *testing.T, limit time.Duration, what, expression string) {
 	t.Helper()
 	tb.since(t, newStopwatch(), limit, what, expression)
 }
 
-// since waits until a JavaScript expression, described by what, is true in the page. It fails the test if the tab's
-// deadline nears first, and records the wait as late if watch, a stopwatch started earlier, then exceeds limit.
+// since is like until, with a stopwatch that was started earlier. It gives up when that exceeds limit by grace. The
+// stopwatch stands still on a busy machine, so it also gives up after patience, or when the tab's deadline nears.
 func (tb *tab) since(t *testing.T, watch stopwatch, limit time.Duration, what, expression string) {
 	t.Helper()
-	end, _ := tb.ctx.Deadline()
+	deadline, _ := tb.ctx.Deadline()
+	end := time.Now().Add(min(patience, time.Until(deadline)-toTell))
 	// A TypeError means that the page has not drawn an element yet, so polling continues.
 	poll := `(() => { try { return Boolean(` + expression + `) } catch (e) { if (e instanceof TypeError) return false; throw e } })()`
-	_, err := chromedp.Run(tb.ctx, chromedp.Poll[bool](poll, chromedp.WithPollingTimeout(time.Until(end)-toTell)))
-	took := watch.elapsed()
-	if err != nil {
-		t.Fatalf("%s: not after %v (%v):\n%s", what, took, err, eval[string](t, tb, `document.querySelector('main:not([hidden])').innerText`))
+	for {
+		_, err := chromedp.Run(tb.ctx, chromedp.Poll[bool](poll, chromedp.WithPollingTimeout(pollTime)))
+		if err == nil {
+			break
+		}
+		isStuck := watch.elapsed() > limit+grace || time.Until(end) < pollTime
+		if isStuck || !errors.Is(err, chromedp.ErrPollingTimeout) {
+			tb.giveUp(t, fmt.Sprintf("%s: not after %v (%v)", what, time.Since(watch.began).Round(time.Second), err))
+		}
 	}
-	waited(t.Name(), what, took, limit)
+	waited(t.Name(), what, watch.elapsed(), limit)
 	t.Logf("%s: after %v", what, time.Since(watch.began).Round(time.Millisecond))
+}
+
+// giveUp ends the test with the reason, the browser's errors, and the page's text. That is one line, so that an excerpt of
+// the log has the reason, too.
+func (tb *tab) giveUp(t *testing.T, reason string) {
+	t.Helper()
+	t.Error(reason)
+	tb.quiet(t)
+	t.Fatal("the page shows: ", eval[string](t, tb, `document.querySelector('main:not([hidden])').innerText.replace(/\n+/g, ' | ')`))
 }
 
 // producer returns a client of b with the given client id, which produces to orders by default and is closed when the test ends.
