@@ -14,8 +14,8 @@ const restAfter = 2000
 // for a second.
 const countAfter = 1100
 
-// maxRechecks limits the snapshots after the last event that are requested because a batch is not checked for duplicates. A busy
-// server continues its check in the next snapshot, but it can never check a batch that is older than its events.
+// maxRechecks limits the snapshots after the last event that are requested because the previous one was incomplete. Some gaps last:
+// for example, the server can never check a batch that is older than its events.
 const maxRechecks = 5
 
 // history is the number of events before the first snapshot to request.
@@ -41,7 +41,7 @@ export async function follow(store) {
     asking = false
     if (store.lost || !store.live.live) later(restAfter)
     else if (again || catchesUp(store.live)) soon()
-    else if (hasUnchecked(store.live) && rechecks++ < maxRechecks) soon()
+    else if (isIncomplete(store.live) && rechecks++ < maxRechecks) soon()
     again = false
   }
 
@@ -106,6 +106,17 @@ function counter(store) {
 // catchesUp reports whether a replica is behind. No event reports when it has caught up.
 const catchesUp = state => state.topics.some(t => t.partitions.some(p => p.raft?.some(r => r.role === 'follower' && r.leo < p.leo)))
 
+// isIncomplete reports whether another snapshot may add something, although no further event will ask for one.
+const isIncomplete = state => isBehind(state) || hasFailedQuery(state) || hasUnchecked(state)
+
+// isBehind reports whether a snapshot began before the newest event. The server reuses one for a moment after its end, however long it
+// took. Events do not make up for that: for example, they lack the assignments of a group.
+const isBehind = state => state.told < state.event
+
+// hasFailedQuery reports whether a snapshot lacks the response of a broker, such as a busy one, to one of its queries.
+const hasFailedQuery = state => state.warnings?.some(text => /^node \d+: \w+: /.test(text))
+
+// hasUnchecked reports whether a batch is not checked for duplicates. A busy server continues its check in the next snapshot.
 const hasUnchecked = state =>
   state.topics.some(t => !t.internal && t.partitions.some(p => p.batches.some(b => !b.control && !b.checked)))
 
