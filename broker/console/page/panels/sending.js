@@ -120,19 +120,22 @@ const simple = ['send-topic', 'send-value', 'send-idempotent', 'read-isolation',
 const labeled = (id, name, control, title) =>
   h('label', { for: id, title, class: !simple.includes(id) && 'more' }, h('span', {}, name), control)
 
-const select = (id, name, options, title) => labeled(id, name, h('select', { id }, options.map(([value, text, disabled]) => h('option', { value, disabled }, text ?? value))), title)
+const select = (id, name, options, title) => labeled(id, name, h('select', { id }, options.map(option)), title)
+
+// option has a key, because the user's choice belongs to an element. Without one, a redraw could give that element another value.
+export const option = ([value, text, disabled]) => h('option', { value, disabled, 'data-key': value }, text ?? value)
 
 function form(view, state) {
   const topics = state.topics.filter(t => !t.internal && t.name !== '_schemas')
   const topic = field('topic')?.value ?? ''
-  const partitions = topics.find(t => t.name === topic)?.partitions ?? []
+  const partitions = (topics.find(t => t.name === topic)?.partitions ?? []).map(p => p.partition).sort((a, b) => a - b)
   const idempotent = field('idempotent')?.checked ?? true
   const inTransaction = idempotent && Boolean(field('transaction')?.value)
   return [
     labeled('send-topic', 'Topic', h('input', { id: 'send-topic', list: 'known-topics', value: firstTopic(view, topics), size: 8, maxlength: 249 }), 'An existing topic, or a new one'),
     h('datalist', { id: 'known-topics' }, topics.map(t => h('option', { value: t.name }))),
     labeled('send-value', 'Value', h('input', { id: 'send-value', size: 9, value: 'order-{n}' }), '{n} is the number of the record. It counts up.'),
-    select('send-partition', 'Partition', [[-1, 'any'], ...partitions.map(p => [p.partition])]),
+    select('send-partition', 'Partition', [[-1, 'any'], ...partitions.map(n => [n])]),
     labeled('send-key', 'Key', h('input', { id: 'send-key', size: 4, placeholder: 'none' }), 'Records with the same key go to the same partition'),
     labeled('send-count', 'How many', h('input', { id: 'send-count', type: 'number', min: 1, max: 100, value: 1 })),
     select('send-acks', 'acks', idempotent ? [['all']] : [['all'], ['1'], ['0']]),
