@@ -52,17 +52,12 @@ Object.assign(globalThis, {
 })
 
 const load = name => import(pathToFileURL(`${directory}/${name}.js`))
-const [{ Store }, { View }, { follow }, { ask }, course, sending, cluster, { faults }] = await Promise.all(
-  ['store', 'view', 'feed', 'server', 'panels/course', 'panels/sending', 'panels/cluster', 'panels/faults'].map(load))
+const [{ Store }, { View }, { follow }, course, sending, cluster, { actions, askFaults, faults }] = await Promise.all(
+  ['store', 'view', 'feed', 'panels/course', 'panels/sending', 'panels/cluster', 'panels/faults'].map(load))
 
 const store = new Store()
 const page = { topic: '', rules: [], demos: [], clicks: [], more: {}, lesson, running: null }
-const askFaults = async () => { page.rules = (await ask('GET', 'api/faults')).rules }
-const does = {
-  ...course.actions, ...sending.actions, ...cluster.actions,
-  fault: rule => ask('POST', 'api/faults', { rule }).then(askFaults),
-  heal: id => ask('DELETE', `api/faults/${id}`).then(askFaults),
-}
+const does = { ...course.actions, ...sending.actions, ...cluster.actions, ...actions }
 
 // tidy returns descriptions with flat lists of children, and without those that isHidden selects.
 const tidy = (nodes, isHidden = nothing) => [nodes].flat(Infinity).filter(node => ![null, undefined, false].includes(node))
@@ -108,9 +103,9 @@ globalThis.probe = {
 }
 
 store.onChange(draw)
-store.onEvent(event => event.kind === 'fault' && askFaults().then(() => store.changed()))
+store.onEvent(event => event.kind === 'fault' && askFaults(page).then(() => store.changed()))
 await follow(store)
-await askFaults()
+await askFaults(page)
 await course.open(page, store)
 for await (const line of createInterface({ input: process.stdin })) console.log(JSON.stringify(await (0, eval)(JSON.parse(line)) ?? null))
 process.exit()

@@ -27,6 +27,7 @@ type screen struct {
 	Fields                    map[string]field
 	Topic                     string // to which the form sends
 	Busy                      int    // requests of the page that change something and have no response yet
+	Ruling                    int    // those of them that change the fault rules
 	Event                     int    // the newest one in the page's snapshot
 }
 

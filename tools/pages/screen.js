@@ -2,11 +2,16 @@
 // fields of the type screen. Bold text has *stars*, and code has `backticks`, as in lessons.js.
 (() => {
   const { probe, fetch } = globalThis, marks = { b: '*', code: '`' }
-  let busy = 0, drawn = () => {}
+  let busy = 0, ruling = 0, drawn = () => {}
   globalThis.fetch = (path, options) => {
     if (options.method === 'GET') return fetch(path, options)
+    const rules = Number(path.startsWith('api/faults'))
     busy++
-    return fetch(path, options).finally(() => busy--)
+    ruling += rules
+    return fetch(path, options).finally(() => {
+      busy--
+      ruling -= rules
+    })
   }
   probe.store.onChange(() => drawn())
 
@@ -42,7 +47,7 @@
     drawn = () => {
       const topic = document.getElementById('send-topic')?.value
       const { live, lost } = probe.store
-      const screen = { done: 0, clients: '', buttons: [], fields: {}, busy, topic, event: lost ? live.event : live.told }
+      const screen = { done: 0, clients: '', buttons: [], fields: {}, busy, ruling, topic, event: lost ? live.event : live.told }
       for (const root of probe.roots()) read(root, screen, 0)
       drawn = () => {}
       resolve(screen)

@@ -13,11 +13,8 @@ type world struct {
 	screen
 	acts   []act
 	events []brokerEvent
-	rules  []struct {
-		Rule string
-		Hits int
-	}
-	state struct {
+	rules  []faultRule
+	state  struct {
 		Event int
 		Nodes []struct {
 			ID    int
@@ -33,6 +30,11 @@ type world struct {
 			Partitions []struct{ Topic string }
 		}
 	}
+}
+
+type faultRule struct {
+	ID, Rule string
+	Hits     int
 }
 
 type brokerEvent struct {
@@ -300,6 +302,10 @@ func (w *world) lastKill() act {
 func (w *world) unsettled() string {
 	stalls := !w.hasMajority() || slices.ContainsFunc(w.failed(), func(id int) bool { return w.nodeState(id) != "down" })
 	switch {
+	case w.Ruling > 0:
+		return "a change of the fault rules has no response"
+	case slices.ContainsFunc(w.Buttons, w.endsRemovedRule):
+		return "the page offers to end a rule that has gone"
 	case stalls:
 		return ""
 	case w.Busy > 0:
@@ -321,6 +327,10 @@ func (w *world) unsettled() string {
 		}
 	}
 	return w.unsettledClient()
+}
+
+func (w *world) endsRemovedRule(b button) bool {
+	return b.Action == "heal" && !slices.ContainsFunc(w.rules, func(r faultRule) bool { return r.ID == b.Arg })
 }
 
 func isUnread(l partitionLog) bool {

@@ -6,7 +6,7 @@ import { ask, place } from './server.js'
 import * as cluster from './panels/cluster.js'
 import { counts } from './panels/counts.js'
 import * as course from './panels/course.js'
-import { asTest, faults, fill, stepping, test } from './panels/faults.js'
+import { actions as faulting, askFaults, asTest, faults, test } from './panels/faults.js'
 import { finding, followed } from './panels/finding.js'
 import { groups } from './panels/groups.js'
 import { index } from './panels/index.js'
@@ -125,6 +125,7 @@ function drawPanels(view) {
 
 // does maps each name to the handler for a click on an element with data-do="name".
 const does = {
+  ...faulting,
   choose(what) { page.chosen = page.chosen === what ? null : what },
   unchoose() {
     const opener = [...document.querySelectorAll('[data-do=choose]')].find(e => e.dataset.arg === page.chosen)
@@ -146,18 +147,7 @@ const does = {
   },
   seek(n) { store.seek(Number(n)) },
   now() { store.seek(null) },
-  fault(rule) { return does.inject(fill(rule)) },
-  async inject(rule) {
-    await ask('POST', 'api/faults', { rule })
-    if (rule !== stepping) page.clicks.push(rule) // a test cannot press Next
-    await askFaults()
-  },
   decline() { page.offered = [] },
-  async heal(id) {
-    await ask('DELETE', `api/faults/${id}`)
-    await askFaults()
-  },
-  async next(id) { await ask('POST', `api/faults/${id}/next`) },
   async copy() {
     page.test = asTest(page.clicks)
     page.copied = await copy(page.test)
@@ -183,17 +173,6 @@ async function attempt(what, rest) {
   }
   store.changed(rest)
 }
-
-// askFaults fetches the active fault rules. It ignores a response if a newer one has already arrived.
-async function askFaults() {
-  const n = ++asked
-  const { rules } = await ask('GET', 'api/faults')
-  if (n < answered) return
-  answered = n
-  page.rules = rules
-}
-
-let asked = 0, answered = 0 // sequence numbers of the requests of askFaults
 
 document.addEventListener('click', click => {
   const element = click.target.closest('[data-do]')
@@ -266,7 +245,7 @@ async function startLogs() {
     page.chosen = store.finding.chosen
     store.seek(store.finding.event || null)
   }
-  if (store.live.faults) await attempt(askFaults)
+  if (store.live.faults) await attempt(() => askFaults(page))
   if (!store.live.read_only || store.live.saved) await attempt(async () => { page.demos = await ask('GET', 'api/demos') })
   if (page.lesson) await attempt(() => course.open(page, store))
   page.ready = true
@@ -275,7 +254,7 @@ async function startLogs() {
 
 await chooseFirstView()
 store.onChange(draw)
-store.onEvent(event => { if (event.kind === 'fault' && store.live.faults) attempt(askFaults, store.rest()) })
+store.onEvent(event => { if (event.kind === 'fault' && store.live.faults) attempt(() => askFaults(page), store.rest()) })
 addEventListener('resize', () => store.changed())
 const resized = new ResizeObserver(() => store.changed(store.rest())) // a redraw may resize them, or show logs that had no width
 for (const element of [document.body, byId('lanes')]) resized.observe(element)

@@ -44,8 +44,8 @@ export async function stream(method, path, each, signal) {
 async function request(method, path, body, signal) {
   const headers = body && { 'Content-Type': 'application/json' }
   const answer = await send(path, { method, headers, body: body && JSON.stringify(body), signal })
-  if (!answer.ok) throw new Error(reason(await answer.text()) || `${path}: ${answer.status}`)
-  return answer
+  if (answer.ok) return answer
+  throw Object.assign(new Error(reason(await answer.text()) || `${path}: ${answer.status}`), { status: answer.status })
 }
 
 // reason returns the message in an error response, whether it is JSON or text.

@@ -16,7 +16,9 @@ export const actions = {
   consume(topic, _, store) { start('consumer', { topic, group: topic }, store) },
   consumeCommitted(topic, _, store) { start('consumer', { topic, group: topic, isolation: 'read_committed' }, store) },
   stopConsumer(name) {
-    const [one] = running.splice(running.findIndex(c => c.client === name), 1)
+    const at = running.findIndex(c => c.client === name)
+    if (at < 0) return // its button stays until the next redraw
+    const [one] = running.splice(at, 1)
     one.source.close()
     for (const other of running) other.outlived = true
   },

@@ -1,8 +1,9 @@
 // The fault buttons: each button adds a rule, in the syntax of `oncelog fault add`.
 import { h } from '../dom.js'
 import { program, reach } from '../reach.js'
+import { ask } from '../server.js'
 import { plural, short } from '../words.js'
-import { more } from './sending.js'
+import { more, option } from './sending.js'
 
 const longestTopic = 28 // characters in a legend
 
@@ -27,7 +28,45 @@ const buttons = topic => [
 ]
 
 // stepping is the rule of step mode.
-export const stepping = 'hold api=Produce,InitProducerId,AddPartitionsToTxn,EndTxn,TxnOffsetCommit times=all'
+const stepping = 'hold api=Produce,InitProducerId,AddPartitionsToTxn,EndTxn,TxnOffsetCommit times=all'
+
+export const actions = {
+  fault(rule, page) { return actions.inject(fill(rule), page) },
+  async inject(rule, page) {
+    await ask('POST', 'api/faults', { rule })
+    if (rule !== stepping) page.clicks.push(rule) // a test cannot press Next
+    await askFaults(page)
+  },
+  async heal(id, page) {
+    await askOfRule('DELETE', id)
+    await askFaults(page)
+  },
+  async next(id, page) {
+    await askOfRule('POST', `${id}/next`)
+    await askFaults(page)
+  },
+}
+
+// askOfRule sends a request that ends faults of a rule. It is no error if the rule has gone, and its faults with it: the page still
+// shows its buttons after the first half of a double click, or if somebody else has removed it.
+async function askOfRule(method, path) {
+  try {
+    await ask(method, `api/faults/${path}`)
+  } catch (error) {
+    if (error.status !== 404) throw error
+  }
+}
+
+let asked = 0, answered = 0 // sequence numbers of the requests of askFaults
+
+// askFaults fetches the active fault rules. It ignores a response if a newer one has already arrived.
+export async function askFaults(page) {
+  const n = ++asked
+  const { rules } = await ask('GET', 'api/faults')
+  if (n < answered) return
+  answered = n
+  page.rules = rules
+}
 
 export function faults(view, page) {
   const { rules, clicks } = page, { store } = view, rare = !page.more.faults && 'more'
@@ -78,12 +117,12 @@ function spent(r) {
 }
 
 const choice = transactions => h('select', { id: 'choose-txid', 'aria-label': 'Which transactional id' },
-  transactions.length ? transactions.map(t => h('option', { value: t.id }, t.id)) : h('option', { value: '' }, 'none yet'))
+  transactions.length ? transactions.map(t => option([t.id])) : option(['', 'none yet']))
 
 const quoted = value => /^[\w.-]+$/.test(value) ? value : JSON.stringify(value)
 
 // fill inserts the selected transactional id into a rule.
-export const fill = rule => rule.replace('{txid}', () => quoted(document.getElementById('choose-txid').value))
+const fill = rule => rule.replace('{txid}', () => quoted(document.getElementById('choose-txid').value))
 
 // asTest returns, for each rule, the line that adds it in a test.
 export const asTest = rules => rules.map(rule => `kafka.fault(${JSON.stringify(rule)})`).join('\n')
