@@ -8,8 +8,9 @@ for program in go python3 node npm java javac mvn sqlite3; do
 done
 . ../interop/jvm.sh
 export CACHE=$JVM_CACHE
-../interop/install python js
+../interop/install go python js
+ln -sf "$(../interop/install-version go franz-go 1.20.6 deadlines)" "$CACHE/bin/deadlines-1.20.6"
 jvm_build jvm 4.3.1
-export CLASSPATH=$CP NODE_PATH=$CACHE/js/node_modules PATH=$CACHE/python/bin:$PATH
+export CLASSPATH=$CP NODE_PATH=$CACHE/js/node_modules PATH=$CACHE/python/bin:$CACHE/bin:$PATH
 export JDK_JAVA_OPTIONS="${JVM_OPTS[*]} -XX:TieredStopAtLevel=1" # its programs are short
 go test -count=1 -timeout 3h -v . -clients "$@"

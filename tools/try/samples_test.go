@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	clients = flag.Bool("clients", false, "also try the samples in Python, JavaScript and Java; run.sh installs what they need")
+	clients = flag.Bool("clients", false, "also try the samples outside go/; run.sh installs what they need")
 	seeds   = flag.Int("seeds", 1, "how often to try each sample, each time with other failures")
 	again   = flag.Int("again", 0, "how often to repeat each run that failed")
 )
@@ -88,7 +88,8 @@ func TestSamples(t *testing.T) {
 	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
 	t.Setenv("SAMPLES", absolute(t, "."))
 	for _, s := range samples(t) {
-		isGo := !strings.Contains(s.program, " ")
+		_, err := os.Stat(filepath.Join("go", s.program))
+		isGo := err == nil
 		if !isGo && !*clients {
 			continue
 		}
@@ -155,7 +156,7 @@ func (s *sample) try(t *testing.T, oncelog string, seed int) {
 		got = append(got, strings.TrimSpace(e.Guarantee+" "+e.Cause))
 	}
 	t.Logf("%s (%.0f s, %d runs, oncelog took %d MB%s)", strings.Join(got, ", "), took.Seconds(), len(r.Tried), peak>>20, load())
-	if !slices.Equal(got, s.want) {
+	if !slices.EqualFunc(got, s.want, isWanted) {
 		t.Errorf("%q, want %q", got, s.want)
 	}
 	for _, one := range r.Tried {
@@ -163,6 +164,13 @@ func (s *sample) try(t *testing.T, oncelog string, seed int) {
 			repeat(t, oncelog, dir, &one, r.concurrency())
 		}
 	}
+}
+
+// isWanted reports whether got has the guarantee of want, and one of its causes.
+func isWanted(got, want string) bool {
+	guarantee, cause, _ := strings.Cut(got, " ")
+	wantGuarantee, causes, _ := strings.Cut(want, " ")
+	return guarantee == wantGuarantee && slices.Contains(strings.Split(causes, "/"), cause)
 }
 
 // located returns the program's command with absolute paths, since the program starts in another directory.
