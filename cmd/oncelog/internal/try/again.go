@@ -46,7 +46,7 @@ func Again(ctx context.Context, o Options, earlier *verdict.Result, n int) (verd
 	}
 	was := earlier.Tried[n-1]
 	failure := was.Failure
-	if !failure.Kind().Closing { // These depend on the program's progress, and not on a request.
+	if !failure.Kind().Closing { // These depend on the program's progress, or hit its first write.
 		s.earlier = traceOf(story, usual)
 		failure = atSameRequest(failure, story, usual)
 	}

@@ -49,6 +49,9 @@ func (s *session) runBacklog(ctx context.Context, dir string, n int, f plan.Fail
 	if r.Outcome != verdict.Broken { // Only a deviation needs a control run.
 		return r
 	}
+	if r.Unconfirmed = s.endedRuns != nil && !r.Unfinished && r.AddsNothingTo(s.endedRuns()); r.Unconfirmed {
+		return r
+	}
 	observed := b.observed
 	variesMore, err := b.checkRepeatable(ctx, filepath.Join(dir, "control"), n)
 	switch {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
@@ -128,8 +129,13 @@ func skipsLarge(ctx context.Context) error {
 func tryOnly(t *testing.T, program string, act plan.Act) (*verdict.Result, Options) {
 	t.Helper()
 	o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, program)}
-	o.Settings.RecordsIsDefault, o.Settings.Runs = true, 1
 	o.Settings.Program = append(o.Settings.Program, filepath.Join(t.TempDir(), "once"))
+	return tryOnlyWith(t, o, act), o
+}
+
+func tryOnlyWith(t *testing.T, o Options, act plan.Act) *verdict.Result {
+	t.Helper()
+	o.Settings.RecordsIsDefault, o.Settings.Runs = true, 1
 	s := open(o, "try")
 	defer s.guard.close()
 	if err := s.learn(t.Context()); err != nil {
@@ -142,7 +148,7 @@ func tryOnly(t *testing.T, program string, act plan.Act) (*verdict.Result, Optio
 	if err := s.tryAll(t.Context(), []plan.Failure{{Act: plan.Nothing}, chosen[0]}); err != nil && !s.result.Tried[1].Unrepeatable {
 		t.Fatal(err)
 	}
-	return s.result, o
+	return s.result
 }
 
 func TestABacklogShowsTheSecondError(t *testing.T) {
@@ -319,5 +325,80 @@ func TestAShutdownReachesAFastProgramAtWork(t *testing.T) {
 	f := plan.Failure{Act: "stop", Step: story.Step{API: "Fetch", Topic: "orders", Nth: 1}}
 	if r := s.runOne(t.Context(), o.Store.RunFolder("try", 1), 1, f); !r.Judged() {
 		t.Errorf("%s: %s", r.What, r.Result())
+	}
+}
+
+// withBacklog returns a session for the program, and a schedule whose only missing runs are the backlog and one other failure.
+// Earlier runs have shown the given harm.
+func withBacklog(t *testing.T, program string, harm judge.Wrong, other ...plan.Failure) (*session, *schedule) {
+	t.Helper()
+	s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, program)}, "try")
+	t.Cleanup(s.guard.close)
+	if err := s.learn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	q := &schedule{endsEarly: true}
+	q.add([]plan.Failure{{Act: plan.Nothing}, {Act: plan.KillBefore}, {Act: plan.Backlog, Step: story.Step{API: "Produce", Topic: "receipts"}}})
+	q.add(other)
+	harm.Effect = "receipts"
+	q.runs[0] = &verdict.Run{N: 1, Failure: q.failures[0], Outcome: verdict.Kept}
+	q.runs[1] = &verdict.Run{N: 2, Failure: q.failures[1], Outcome: verdict.Broken, Effects: []judge.Wrong{harm}}
+	return s, q
+}
+
+func TestASettledVerdictEndsTheBacklog(t *testing.T) {
+	t.Parallel()
+	duplicates := plan.Failure{Act: plan.KillBefore, Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: 1}}
+	s, q := withBacklog(t, "hangs amid a backlog", judge.Wrong{Lost: []string{"order-1"}}, duplicates)
+	if err := s.runMissing(t.Context(), q, 3); err != nil {
+		t.Fatal(err)
+	}
+	if backlog := q.listed(verdict.Settled)[2]; backlog.Problem != verdict.Settled || !q.isSettled(s.result) {
+		t.Errorf("%s: %s", backlog.What, backlog.Result())
+	}
+	if _, err := os.Stat(s.Store.RunFolder("try", 3)); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("its files are left: %v", err)
+	}
+}
+
+// hangsAmidBacklog is a test program that never gets past order 100.
+func hangsAmidBacklog(ctx context.Context) error {
+	return relayPolls(ctx, func(order *kgo.Record) *kgo.Record {
+		if string(order.Key) == "order-100" {
+			select {}
+		}
+		return receipt(order)
+	}, exitAtError)
+}
+
+// repeatsAtErrors is a test program that writes all receipts of a poll twice more if one is rejected.
+func repeatsAtErrors(ctx context.Context) error {
+	return relayPolls(ctx, receipt, func(results kgo.ProduceResults, c *kgo.Client) error {
+		if results.FirstErr() == nil {
+			return nil
+		}
+		var again []*kgo.Record
+		for _, r := range results {
+			again = append(again, receipt(r.Record), receipt(r.Record))
+		}
+		return c.ProduceSync(ctx, again...).FirstErr()
+	})
+}
+
+func TestABacklogHasAControlRunOnlyIfItsHarmIsNew(t *testing.T) {
+	t.Parallel()
+	for isNew, harm := range map[bool]judge.Wrong{true: {Lost: []string{"order-1"}}, false: {Doubled: []string{"order-1"}}} {
+		t.Run(fmt.Sprint(isNew), func(t *testing.T) {
+			t.Parallel()
+			s, q := withBacklog(t, "repeats at errors", harm)
+			if err := s.runMissing(t.Context(), q, 1); err != nil {
+				t.Fatal(err)
+			}
+			_, err := os.Stat(filepath.Join(s.Store.RunFolder("try", 3), "control"))
+			effects, judged := verdict.Tally(s.result.Learned.Yields, q.listed(""))
+			if run := q.runs[2]; run.Outcome != verdict.Broken || (err == nil) != isNew || effects[0].Doubled != 1 || judged != 2 {
+				t.Errorf("%s; the control run: %v; %d of %d runs count as duplicates", run.Result(), err, effects[0].Doubled, judged)
+			}
+		})
 	}
 }

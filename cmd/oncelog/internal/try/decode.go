@@ -313,6 +313,9 @@ func (t *traffic) responseLocked(l *story.Line, m proxy.Message) {
 		}
 	}
 	l.Codes = slices.DeleteFunc(proxy.ErrorCodes(response), func(code string) bool { return code == "NONE" })
+	if timedOut := kerr.RequestTimedOut.Message; l.AtResponse && !slices.Contains(l.Codes, timedOut) {
+		l.Codes = append(l.Codes, timedOut) // The error of plan.TimedOut for a whole request replaces the response only after this.
+	}
 	if story.IsHeartbeat(l.API) && len(l.Codes) > 0 {
 		l.EmptyPoll = false
 	}

@@ -43,6 +43,9 @@ func (t *trial) describe(err error) error {
 	if own != nil && t.failedOnGeneratedInput() {
 		advice = strings.TrimSuffix("It got generated records. If it needs other ones, use --data FILE. "+advice, ". ")
 	}
+	if own == nil && t.cluster != nil && t.endlessRepeat() != "" {
+		advice = "See its requests: oncelog try show 0"
+	}
 	if other != "" {
 		advice = report.Capital(other)
 	}
@@ -151,6 +154,7 @@ func (t *trial) whyLate() string {
 	}
 	traffic, within := t.cluster.traffic, time.Since(t.began).Round(time.Second)
 	busy, last := busyWith(traffic.story())
+	repeating := t.endlessRepeat()
 	inputs := strings.Join(t.settings.Inputs, " and ")
 	readNothing := inputs != "" && !traffic.any((*story.Line).HasRecords)
 	switch {
@@ -175,6 +179,8 @@ func (t *trial) whyLate() string {
 		return fmt.Sprintf("it reads only partition 0 of %s, which has %d. Use --partitions 1", inputs, t.settings.Partitions)
 	case readNothing:
 		return fmt.Sprintf("it read nothing from %s within %v, though it is connected. Is this the right topic?", inputs, within)
+	case repeating != "":
+		return fmt.Sprintf("it did not come to an end within %v: %s", within, repeating)
 	case !traffic.consumed(t.cluster.ends):
 		return fmt.Sprintf("it did not read all %d records from %s within %v. If it needs longer, use --timeout",
 			len(t.input)*t.settings.Copies(), inputs, within)

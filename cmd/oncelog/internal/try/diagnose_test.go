@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
@@ -188,6 +191,29 @@ func TestASlowStartIsNotBlamedOnTheAddress(t *testing.T) {
 		run.learned = new(plan.Learned)
 		if got := run.whyLate(); !strings.Contains(got, "--timeout") || strings.Contains(got, "KAFKA_BOOTSTRAP_SERVERS") {
 			t.Errorf("inputs %v, later run: got %q, want advice on the timeout alone", inputs, got)
+		}
+	}
+}
+
+func TestAProgramThatRepeatsARecordWithoutEndIsToldSo(t *testing.T) {
+	order := []story.Part{{Topic: "orders", Keys: []string{"order-1"}, Records: 1}}
+	fetch := story.Line{Program: 1, API: "Fetch", AnsweredMs: 1, Parts: order}
+	write := story.Line{Program: 1, API: "Produce", AnsweredMs: 1, Parts: []story.Part{{Topic: "receipts", Keys: order[0].Keys, Records: 1}}}
+	for want, lines := range map[string][]story.Line{
+		"it wrote order-1 to receipts 12 times, and read that record 12 times. See its requests: oncelog try show 0": slices.Repeat(
+			[]story.Line{fetch, write}, 12),
+		"it wrote order-1 to receipts 12 times. If it is meant to": append([]story.Line{fetch}, slices.Repeat([]story.Line{write}, 12)...),
+		"If it needs longer, use --timeout":                        {fetch, write, fetch, write},
+	} {
+		c := &cluster{traffic: newTraffic(), input: []*kgo.Record{{Key: []byte("order-1")}}}
+		c.ends = map[story.TopicPartition]int64{story.At("orders", 0): 2}
+		for _, l := range lines {
+			c.traffic.addLocked(&l)
+			c.traffic.progress.note(&l)
+		}
+		late := &trial{settings: &config.Settings{Inputs: []string{"orders"}, Outputs: []string{"receipts"}}, cluster: c, dir: t.TempDir()}
+		if got := late.describe(errLate).Error(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -21,7 +21,7 @@
 //
 // A try goes through these files in order:
 //
-//	try.go        runs the program repeatedly; schedule.go orders the runs
+//	try.go        runs the program repeatedly; schedule.go orders the runs, and round.go starts them
 //	learn.go      performs the baseline run, and records which requests the program sends
 //	places.go     finds where its results name their input records; pace.go decides when its work is done
 //	initial.go    reads the rows that --before leaves; refusals.go reports the requests that no retry can cure
@@ -31,6 +31,7 @@
 //	state.go      gives a program with state its input in parts, and restarts it in between
 //	restart.go    restarts it after a quiet spell, while the markers of its last transaction are late
 //	backlog.go    gives one run a larger input, with its own baseline; rejector.go chooses the writes that fail in it
+//	overtaking.go rejects a write, and kills the program if it commits past that record; inputindex.go finds such records
 //	finish.go     lets the program work to its end; progress.go and stops.go detect that it is stuck
 //	commits.go    waits for a commit by a timer before the program is stopped
 //	effects.go    reads the results of a run; deadletters.go the dead letters of a share group

@@ -185,6 +185,9 @@ func (t *trial) learnRequests(l *plan.Learned, working []story.Line) {
 			if !line.ExpectsResponse() && !slices.Contains(l.Unacknowledged, topic) {
 				l.Unacknowledged = append(l.Unacknowledged, topic)
 			}
+			if line.Acks == 1 && !slices.Contains(l.LeaderAcked, topic) {
+				l.LeaderAcked = append(l.LeaderAcked, topic)
+			}
 		}
 	}
 }

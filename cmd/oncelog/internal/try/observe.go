@@ -39,6 +39,7 @@ func (t *trial) evidence() *judge.Observation {
 		DeadLetterTopic:   s.DeadLetterTopic,
 		KilledInOutage:    t.failure.killedInOutage,
 		KilledAfterCommit: t.failure.killedAfterCommit,
+		KilledAtOvertake:  t.failure.killedAtOvertake,
 		AfterQuiet:        t.failure.afterQuiet,
 		MarkersMs:         t.failure.markersMs,
 		UnblockedMs:       t.failure.unblockedMs,

@@ -75,7 +75,8 @@ func twoOutputs(traffic *traffic) *judge.Observation {
 }
 
 func TestPartialErrorIsEvidenceOnlyForRejectedTopics(t *testing.T) {
-	const rejected, lost = judge.FailedWrite | judge.RejectedWrite, judge.UncertainWrite | judge.LostAck
+	const failed = judge.FailedWrite | judge.PassableWrite
+	const rejected, lost = failed | judge.RejectedWrite, judge.UncertainWrite | judge.LostAck
 	for name, c := range map[string]struct {
 		rule, topics    string
 		responds        bool
@@ -84,9 +85,9 @@ func TestPartialErrorIsEvidenceOnlyForRejectedTopics(t *testing.T) {
 		"the first topic":  {rejectReceipts, "receipts! audit", true, rejected, 0},
 		"the second topic": {rejectReceipts, "audit receipts!", true, rejected, 0},
 		"one partition":    {rejectReceipts + " partition=2", "audit receipts receipts!", true, rejected, 0},
-		"no response":      {rejectReceipts, "audit receipts!", false, judge.FailedWrite, 0},
+		"no response":      {rejectReceipts, "audit receipts!", false, failed, 0},
 		"a second rule":    {rejectReceipts, "audit! receipts!", true, rejected, rejected},
-		"a lost request":   {"drop topic=receipts", "audit receipts", false, judge.FailedWrite, judge.FailedWrite},
+		"a lost request":   {"drop topic=receipts", "audit receipts", false, failed, failed},
 		"a lost response":  {"lose-response topic=receipts", "audit receipts", true, lost, lost},
 	} {
 		synctest.Test(t, func(t *testing.T) {

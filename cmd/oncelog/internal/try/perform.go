@@ -37,7 +37,7 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	"kill-uncommitted":     (*trial).killUncommitted,
 	"kill-expired":         (*trial).killUntilExpired,
 	"expire-locks":         (*trial).expireLocks,
-	"kill-overtaken":       (*trial).killAfterCommit,
+	plan.KillOvertaken:     (*trial).killAfterCommit,
 	"kill-unconfirmed":     (*trial).killUnconfirmed,
 	"down":                 (*trial).takeDown,
 	"down-long":            (*trial).outlastRetries,
@@ -57,6 +57,7 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	plan.QuietRestart:      (*trial).restartAfterQuiet,
 	"move":                 (*trial).rejectUntilLookup,
 	"rebalance":            (*trial).rebalance,
+	plan.RebalanceAtWrite:  (*trial).rebalance,
 	"rebalance-amid-input": (*trial).rebalanceAmidInput,
 	plan.Pause:             (*trial).pauseBriefly,
 	plan.LongPause:         (*trial).pauseForSession,
@@ -65,15 +66,22 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 // perform starts the program under test, waits until it sends the request that f targets, and injects the failure f.
 // came is false if the program never sends that request.
 func (t *trial) perform(ctx context.Context, f plan.Failure) (came bool, err error) {
-	if f.Act == plan.Nothing {
+	switch f.Act {
+	case plan.Nothing:
 		if _, err := t.start(); err != nil {
 			return true, err
 		}
 		return true, t.feedInParts(ctx)
-	}
-	if f.Act == plan.Backlog {
+	case plan.Backlog:
 		return t.rejectAmidBacklog(ctx, f)
+	case plan.RejectOvertaken:
+		return t.rejectAndAwaitOvertaking(ctx, f)
 	}
+	return t.performAtStep(ctx, f)
+}
+
+// performAtStep is perform for a failure that needs to know nothing of the requests before its step.
+func (t *trial) performAtStep(ctx context.Context, f plan.Failure) (came bool, err error) {
 	k, err := plan.KindOf(f.Act)
 	if err != nil {
 		return false, err

@@ -55,6 +55,7 @@ var programs = map[string]func(context.Context) error{
 	"exits at errors": exitsAtErrors, "retries once": retriesOnce, "samples large": samplesLarge, "stamps large": stampsLarge,
 	"ignores pending": ownTransactions(6), "awaits pending": ownTransactions(7),
 	"filters pending": filtersPending, "fails to return": failsToReturn, "floods": floods, "skips large": skipsLarge, "drops once": dropsOnce,
+	"hangs amid a backlog": hangsAmidBacklog, "repeats at errors": repeatsAtErrors,
 }
 
 func client(opts ...kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(withBrokers(opts)...) }

@@ -11,6 +11,8 @@ import (
 const (
 	// minRepeats is the number of repetitions from which a program may count as looping.
 	minRepeats = 3
+	// minEndless is the number of writes of one record from which a program that does not end is said to repeat it.
+	minEndless = 10
 	// maxFruitless is the number of exits without progress after which the run checks the results.
 	maxFruitless = 2
 )
@@ -73,6 +75,23 @@ func (t *traffic) progressed() (steps int, circling time.Duration) {
 		circling = time.Since(t.progress.since)
 	}
 	return t.progress.steps, circling
+}
+
+// endlessRepeat describes the input record whose result the program has written most often, if it has come to repeat
+// earlier work and nothing else. Otherwise it returns "".
+func (t *trial) endlessRepeat() string {
+	if _, circling := t.cluster.traffic.progressed(); circling == 0 {
+		return ""
+	}
+	r := t.evidence().MostRepeated()
+	if r.Writes < minEndless {
+		return ""
+	}
+	text := fmt.Sprintf("it wrote %s to %s %d times", story.InLine(r.Key), r.Output, r.Writes)
+	if r.Reads >= minEndless {
+		return fmt.Sprintf("%s, and read that record %d times", text, r.Reads)
+	}
+	return text + ". If it is meant to do that, use a --quiet that is shorter than the pause between these writes"
 }
 
 // watchProgress resets the progress counters, and makes t.wait return errStalled if the program under test makes no

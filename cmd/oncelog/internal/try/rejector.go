@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
@@ -79,7 +78,7 @@ type rejector struct {
 	traffic *traffic
 	faults  *fault.Set
 	rule    fault.Rule
-	inputs  *match.Matcher
+	inputs  *inputIndex
 	most    int           // rejections
 	stride  int           // the new records that must be written between two rejections
 	period  time.Duration // from the first rejection to the last
@@ -92,19 +91,12 @@ type rejector struct {
 	stopped bool
 	err     error
 
-	read        map[string]position // where each input record was first delivered
-	written     map[string]bool     // by topic and name
-	failed      map[string]bool     // the names of the records in failed writes; true until they are written again
-	writtenThen int                 // len(written) at the last rejection
-	committed   bool                // some offset has moved since then
-	repeats     bool                // the program repeats work after an error, so a record is safe only when it is committed
-	instance    int                 // that sent the last write
-}
-
-// A position is the place of an input record.
-type position struct {
-	story.TopicPartition
-	offset int64
+	written     map[string]bool // by topic and name
+	failed      map[string]bool // the names of the records in failed writes; true until they are written again
+	writtenThen int             // len(written) at the last rejection
+	committed   bool            // some offset has moved since then
+	repeats     bool            // the program repeats work after an error, so a record is safe only when it is committed
+	instance    int             // that sent the last write
 }
 
 // newRejector returns a rejector for the topic of f, which is armed for the first write.
@@ -113,13 +105,13 @@ func (t *trial) newRejector(f plan.Failure) (r *rejector, err error) {
 	r = &rejector{
 		traffic: t.cluster.traffic, faults: t.cluster.faults, most: maxRejections, period: t.settings.Outage(),
 		commits: l.Commits() && !shares, prompt: l.CommitsLast && !l.CommitsLate || l.Kinds["EndTxn"] > 0,
-		read: map[string]position{}, written: map[string]bool{}, failed: map[string]bool{},
+		written: map[string]bool{}, failed: map[string]bool{},
 	}
 	if shares {
 		r.most = minRejections
 	}
 	r.stride = max(l.Written/(r.most+1), 1)
-	if r.inputs, err = t.inputMatcher(); err != nil {
+	if r.inputs, err = t.newInputIndex(); err != nil {
 		return nil, err
 	}
 	if r.rule, err = fault.Parse(f.Kind().RuleFor(&story.Step{API: "Produce", Topic: f.Step.Topic, Nth: 1})); err != nil {
@@ -140,7 +132,7 @@ func (r *rejector) observe(l *story.Line) (over bool) {
 		}
 		return false
 	case l.HasRecords():
-		r.noteDelivery(l)
+		r.inputs.noteDelivery(l)
 	case l.API == "Produce":
 		r.noteWrite(l)
 	case l.API == "OffsetCommit" || l.API == "EndTxn" && !l.Abort:
@@ -167,25 +159,7 @@ func (r *rejector) noteFailed(l *story.Line) {
 	for _, p := range l.Parts {
 		for _, name := range p.Names() {
 			if p.Failed {
-				r.failed[r.inputOf(name)] = true
-			}
-		}
-	}
-}
-
-// inputOf returns the key of the input record that the name of a written record mentions, or else that name.
-func (r *rejector) inputOf(name string) string {
-	if key, found := r.inputs.Record([]byte(name), nil); found {
-		return key
-	}
-	return name
-}
-
-func (r *rejector) noteDelivery(l *story.Line) {
-	for _, p := range l.Parts {
-		for i, key := range p.Keys {
-			if _, known := r.read[key]; !known {
-				r.read[key] = position{story.At(p.Topic, p.Partition), p.Offset + int64(i)}
+				r.failed[r.inputs.keyOf(name)] = true
 			}
 		}
 	}
@@ -200,7 +174,7 @@ func (r *rejector) noteWrite(l *story.Line) {
 		}
 		for _, name := range p.Names() {
 			r.repeats, r.written[p.Topic+" "+name] = r.repeats || r.written[p.Topic+" "+name], true
-			if key := r.inputOf(name); r.failed[key] {
+			if key := r.inputs.keyOf(name); r.failed[key] {
 				r.failed[key] = false
 			}
 		}
@@ -212,7 +186,7 @@ func (r *rejector) hasRecovered() bool {
 	needsCommit := r.commits && (r.prompt || r.repeats)
 	for key, unwritten := range r.failed {
 		isCommitted := r.committed // for a record that names no input
-		if at, known := r.read[key]; known {
+		if at, known := r.inputs.read[key]; known {
 			isCommitted = r.traffic.offsets.furthest(at.TopicPartition) > at.offset
 		}
 		if !isCommitted && (unwritten || needsCommit) {

@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
@@ -58,7 +57,7 @@ func (q *schedule) isSettled(try *verdict.Result) bool {
 	})
 }
 
-// order returns the indexes of the failures in the order of their start. A long outage, a long pause or a closing failure takes
+// order returns the indexes of the failures in the order of their start. A long pause, or a kind that starts early, takes
 // as long as many other runs, so it starts right after the control run if enough of them can go on beside it, and it uses up no budget.
 func (q *schedule) order(concurrency int) []int {
 	var pauses, outages, others []int
@@ -66,7 +65,7 @@ func (q *schedule) order(concurrency int) []int {
 		switch {
 		case f.Act == plan.LongPause && concurrency > 1 && (q.until.IsZero() || time.Until(q.until) > plan.MaxPause):
 			pauses = append(pauses, i)
-		case (f.Kind().Long || f.Kind().Closing) && concurrency > 2 && q.until.IsZero():
+		case f.Kind().StartsEarly && concurrency > 2 && q.until.IsZero():
 			outages = append(outages, i)
 		default:
 			others = append(others, i)
@@ -224,77 +223,6 @@ func (s *session) repeatPairsAlone(ctx context.Context, q *schedule, n int) erro
 		}
 	}
 	return s.runMissing(ctx, q, 1)
-}
-
-// runMissing performs the runs that q lacks, at most concurrency at a time. When the time is over, it starts only the
-// control run. When the verdict is settled, it starts only the runs that --transactional-input asks for.
-func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) error {
-	failures, runs := q.failures, q.runs
-	spare, paused := q.spareSlots(concurrency, s.slots), 0
-	s.concurrent, s.freeSlots = concurrency > 1, newSlotPool(concurrency+spare)
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	working, pausing := make(chan struct{}, concurrency), make(chan struct{}, spare)
-	var all sync.WaitGroup
-	var mu sync.Mutex // guards paused, and the handling of a finished run
-	for _, i := range q.order(concurrency) {
-		f := failures[i]
-		if runs[i] != nil {
-			continue
-		}
-		semaphore := working
-		if f.Act == plan.LongPause && len(pausing) < spare {
-			semaphore = pausing
-		}
-		semaphore <- struct{}{}
-		if ctx.Err() != nil {
-			break
-		}
-		mu.Lock()
-		requested := s.Settings.TransactionalInput && f.Kind().Transactional
-		needless := !requested && q.isSettled(s.result)
-		skipped := needless || i > 0 && q.isLate()
-		if !skipped && f.Act == plan.LongPause {
-			paused++
-			s.reportProgress(Progress{Total: len(s.counted(failures)), Done: countEnded(runs), Paused: paused})
-		}
-		mu.Unlock()
-		if skipped {
-			<-semaphore
-			continue
-		}
-		all.Go(func() {
-			defer func() { <-semaphore }()
-			r := s.runIfPossible(ctx, i+1, f)
-			mu.Lock()
-			defer mu.Unlock()
-			if f.Act == plan.LongPause {
-				paused--
-			}
-			switch {
-			case ctx.Err() != nil: // it was canceled with the others
-				return
-			case r.Crowded:
-				s.result.Apart = cmp.Or(r.Problem, r.Result())
-				stop(errCrowded)
-				return
-			case f.Act == plan.Nothing && r.Outcome != verdict.Kept:
-				stop(errUnlike)
-			case f.Act == plan.Nothing:
-				s.result.Learned.Unstable, s.result.Learned.Unordered = r.Unstable, r.Unordered
-				close(s.controlDone)
-			}
-			runs[i] = &r
-			if err := checkAble(runs[:i+1]); err != nil {
-				stop(err)
-			}
-			if !r.Beside {
-				s.reportProgress(Progress{Total: len(s.counted(failures)), Done: countEnded(runs), Run: &r, Paused: paused})
-			}
-		})
-	}
-	all.Wait()
-	return context.Cause(ctx)
 }
 
 // checkAble returns errUnable if the last maxUnable runs that have ended all crashed before their failure.

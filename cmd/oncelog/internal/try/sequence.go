@@ -43,7 +43,7 @@ func (t *traffic) producedLocked(l *story.Line, r *kmsg.ProduceResponse) {
 	for i, p := range l.Parts {
 		at := story.At(p.Topic, p.Partition)
 		code := codes[at]
-		l.Parts[i].Failed = code != 0
+		l.Parts[i].Failed = code != 0 || l.AtResponse && p.Failed
 		if code == 0 {
 			t.produced[at] = max(t.produced[at], bases[at]+int64(p.Records))
 		}

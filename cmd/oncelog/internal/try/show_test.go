@@ -55,7 +55,7 @@ func shows(t *testing.T, r *verdict.Result, n int, store verdict.Store) {
 func TestRunsWithoutAPage(t *testing.T) {
 	store := verdict.Store{Dir: t.TempDir()}
 	r := &verdict.Result{Try: "a", Tried: []verdict.Run{{N: 1, Outcome: verdict.Kept}, {N: 2, Outcome: verdict.Broken}}}
-	for n, want := range []string{"something went wrong", "something went wrong", "oncelog try again 2"} {
+	for n, want := range []string{"only runs with a loss", "only runs with a loss", "oncelog try again 2"} {
 		_, err := report.WritePage(store, r, n, nil)
 		if none := new(report.NoPageError); !errors.As(err, &none) || !strings.Contains(none.Why, want) {
 			t.Errorf("run %d: %v, want %s", n, err, want)

@@ -99,6 +99,7 @@ type failureState struct {
 	outlasted         time.Duration // Run.Outage
 	killedInOutage    bool
 	killedAfterCommit bool
+	killedAtOvertake  bool
 	rejected          int     // Run.Rejected
 	afterQuiet        string  // Observation.AfterQuiet
 	markersMs         float64 // Observation.MarkersMs

@@ -75,6 +75,8 @@ type session struct {
 
 	observed *judge.Observation // with hasBacklog: of its last run that was judged
 
+	endedRuns func() []verdict.Run // returns the runs of the try that have ended; nil if it repeats a single run
+
 	controlDone chan struct{} // closed when run 1 has ended; nil if it is not part of the session
 	single      atomic.Bool   // a second instance has exited, and no run has had two
 	paired      atomic.Bool   // a run with two instances was judged
@@ -244,10 +246,11 @@ func (s *session) runOne(ctx context.Context, dir string, n int, f plan.Failure)
 	return s.runWithSituation(ctx, dir, n, f)
 }
 
-// runWithSituation is like runOne with the input of s. It repeats a harmless run once if its situation has not occurred.
+// runWithSituation is like runOne with the input of s. It repeats a harmless run once if its situation has not occurred,
+// or if its failure has by chance hit a record that no other can overtake.
 func (s *session) runWithSituation(ctx context.Context, dir string, n int, f plan.Failure) verdict.Run {
 	r := s.runOnce(ctx, dir, n, f, false)
-	if r.LacksSituation() {
+	if r.LacksSituation() || r.HitLastRecords && !r.HasLoss() {
 		return s.runOnce(ctx, dir, n, f, true)
 	}
 	return r
@@ -329,6 +332,8 @@ func (t *trial) describeFailure(r *verdict.Run) {
 	switch f := r.Failure; {
 	case t.failure.noCommit:
 		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, (autoCommit + t.usualPause()).Seconds())
+	case t.failure.killedAtOvertake:
+		r.What = fmt.Sprintf("the broker rejected %s, and the program was killed when a commit had passed that record", f.Step)
 	case t.failure.markersMs > 0:
 		r.LateMarkers = true
 		r.What = "killed after a commit, and restarted before the markers of that transaction were written"

@@ -30,6 +30,10 @@ const storeByHand = " Commit explicit offsets, or set enable.auto.offset.store=f
 // libraryCommits is added to the advice to check each send, because no request shows who has committed an offset.
 const libraryCommits = " If the program already does that, check whether its library commits by itself after an error."
 
+// commitInOrder is the advice for a program whose commits pass unfinished records.
+const commitInOrder = "Commit only up to the first unfinished record of each partition. " +
+	"If records are handled side by side, do not let each handler commit its own offset."
+
 // Explain returns the Cause for a known programming mistake, such as "commit-before-work", found in the given run: its
 // description, and advice in the terms of the program's client library.
 func (e *Observation) Explain(name string, run int) Cause {
@@ -45,6 +49,10 @@ func (e *Observation) Explain(name string, run int) Cause {
 		advice = "This output is written outside the program's transactions. Write it with the transactional producer, along with the offsets."
 	case m.remedy == library.UseTransaction && traits&(Produces|Idempotent) == Produces && e.omitsIdempotence(advice):
 		advice += " A transaction needs idempotence. " + e.Explain("no-idempotence", run).Advice
+	case m.remedy == library.WaitForWork && e.commitsGoBack():
+		advice = commitInOrder
+	case name == "gives-up" && e.commitsGoBack():
+		advice = commitInOrder + " " + advice
 	case name == "gives-up" && e.inGroup() && !e.InShareGroup():
 		advice += libraryCommits
 	case librdkafka && !traits.Has(Transacts) && (m.remedy == library.FinishRevoked || name == CommittedAtShutdown):

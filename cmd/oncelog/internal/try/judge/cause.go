@@ -194,7 +194,7 @@ func (e *Observation) ofShareGroup(name string) string {
 		return slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Acknowledges() && is(&l) })
 	}
 	switch name {
-	case "commit-before-work", "commit-during-work", "skipped-in-rebalance", "gives-up", CommittedAtShutdown:
+	case "commit-before-work", "commit-during-work", "commit-past-unfinished", "skipped-in-rebalance", "gives-up", CommittedAtShutdown:
 		if said(func(l *story.Line) bool {
 			return l.OK() && slices.ContainsFunc(l.Parts, func(p story.Part) bool { return p.Ack == story.Reject })
 		}) {

@@ -101,14 +101,36 @@ func TestCauses(t *testing.T) {
 		},
 		"read again after a lost answer": {
 			Observation{Story: script(write(story.Line{Act: fault.LoseAnswer}), script()[1], write(story.Line{}))},
-			doubled, "output-and-offset-apart",
+			doubled, "",
 		},
 		"read again among many": {
 			Observation{Story: script(
 				write(story.Line{Act: fault.LoseAnswer}), story.Line{API: "Fetch", Parts: []story.Part{{Topic: "orders", Records: 200}}},
 				write(story.Line{}),
 			)},
+			doubled, "",
+		},
+		"killed before its commit": {
+			Observation{Story: script(write(story.Line{}), killed, refetched, write(story.Line{Program: 2}))}, doubled, "output-and-offset-apart",
+		},
+		"its commit is lost": {
+			Observation{Story: script(write(story.Line{}), commit(story.Line{Act: fault.Drop}), script()[1], write(story.Line{}))},
 			doubled, "output-and-offset-apart",
+		},
+		"read again after its commit": {
+			Observation{Story: script(write(story.Line{}), commit(story.Line{}), script()[1], write(story.Line{}))}, doubled, "",
+		},
+		"killed after its commit": {
+			Observation{Story: script(write(story.Line{}), commit(story.Line{}), killed, refetched, write(story.Line{Program: 2}))}, doubled, "",
+		},
+		"left out of a commit before a rebalance": {
+			Observation{Story: script(write(story.Line{}), to("other", commit(story.Line{})), refetched, write(story.Line{Program: 2}))}, doubled, "",
+		},
+		"printed again after its commit": {
+			Observation{Story: script(commit(story.Line{}), script()[1])}, Wrong{Effect: "stdout", Doubled: []string{"a"}}, "",
+		},
+		"killed at a commit that passed it": {
+			Observation{Story: script(write(story.Line{Codes: rejection}), commit(story.Line{})), KilledAtOvertake: true}, lost, "commit-past-unfinished",
 		},
 		"committed and killed, but the write was first": {
 			Observation{Story: script(commit(story.Line{}), unanswered("a", story.Line{Act: fault.Drop, Hangs: true}))},

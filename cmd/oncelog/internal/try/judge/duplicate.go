@@ -17,7 +17,7 @@ func (e *Observation) doubled(key, effect string) string {
 		return "no-group"
 	case again && e.commitsOneBehind(key):
 		return "offset-one-behind"
-	case !inTopic && again && !e.Producer && !slices.Contains(e.Services, effect):
+	case !inTopic && again && !e.Producer && !slices.Contains(e.Services, effect) && e.missedCommit(key, e.deliveriesOf(key)):
 		return "effect-and-offset-apart"
 	case !inTopic || len(writes) == 0:
 		return ""
@@ -43,8 +43,50 @@ func (e *Observation) doubled(key, effect string) string {
 		return "marked-after-send"
 	case e.commitRejected():
 		return "revoked-partition"
+	case e.missedCommit(key, writes):
+		return "output-and-offset-apart"
 	}
-	return "output-and-offset-apart"
+	return ""
+}
+
+func (e *Observation) deliveriesOf(key string) []*story.Line {
+	return e.lines(func(l *story.Line) bool { return l.Delivers(key) })
+}
+
+// missedCommit reports whether something came between an attempt at the record key and its commit. The attempts are its writes,
+// or its deliveries.
+func (e *Observation) missedCommit(key string, attempts []*story.Line) bool {
+	for i, attempt := range attempts {
+		isRepeated := i+1 < len(attempts)
+		keptFromCommit := e.has(func(l *story.Line) bool {
+			ends := l.Change == story.Killed || l.Change == story.Exited || l.Change == story.Stalled
+			interrupts := ends && isRepeated || l.Change == story.Paused || l.Commits() && l.Failed() && l.Ms > attempt.Ms
+			return l.Program == attempt.Program && interrupts && !e.isCommittedAt(key, l.Ms)
+		})
+		if keptFromCommit || isRepeated && e.rebalancedBeforeCommit(attempt, attempts[i+1]) {
+			return true
+		}
+	}
+	return false
+}
+
+// isCommittedAt reports whether commits had taken effect for all input records with the key before the time ms.
+func (e *Observation) isCommittedAt(key string, ms float64) bool {
+	records := e.recordsOf(key)
+	return len(records) > 0 && !slices.ContainsFunc(records, func(r *kgo.Record) bool {
+		commit := e.appliedCommit(r)
+		return commit == nil || commit.Ms >= ms
+	})
+}
+
+// rebalancedBeforeCommit reports whether the partition was assigned anew between two attempts at a record, and the instance of the
+// first committed nothing in that time. If it did, it has left the record out, which is another mistake.
+func (e *Observation) rebalancedBeforeCommit(first, next *story.Line) bool {
+	isBetween := func(l *story.Line) bool {
+		return l.Program == first.Program && first.Ms < l.Ms && l.Ms < max(next.Ms, next.AnsweredMs)
+	}
+	reassigned := next.Program != first.Program || e.has(func(l *story.Line) bool { return isBetween(l) && l.Joins })
+	return reassigned && !e.has(func(l *story.Line) bool { return isBetween(l) && l.Commits() && e.applied(l) })
 }
 
 // resentAfterRejection reports whether the write first was acknowledged, another partition of its request was rejected,
@@ -148,4 +190,31 @@ func (e *Observation) readsUncommitted(key string) bool {
 			return l.Txid != "" && carries(l, key, func(topic string) bool { return slices.Contains(fetch.Topics(), topic) }) && !e.applied(l)
 		})
 	})
+}
+
+// A Repetition counts how often a program has got an input record, and has written its result to one topic or service.
+type Repetition struct {
+	Key, Output   string
+	Reads, Writes int
+}
+
+// MostRepeated returns the Repetition with the most successful writes, among the records whose key is unique.
+func (e *Observation) MostRepeated() (most Repetition) {
+	records, writes := e.uniqueRecords(), map[Repetition]int{}
+	count := func(key, output string) {
+		of := Repetition{Key: key, Output: output}
+		if writes[of]++; records[key] != nil && writes[of] > most.Writes {
+			most = Repetition{Key: key, Output: output, Writes: writes[of]}
+		}
+	}
+	for _, l := range e.lines(func(l *story.Line) bool { return l.IsWork() && arrived(l) && !l.ServiceStep().OnlyReads() }) {
+		count(l.Record, l.Service)
+		for _, p := range l.Parts {
+			for _, key := range p.Names() {
+				count(key, p.Topic)
+			}
+		}
+	}
+	most.Reads = e.deliveries(most.Key)
+	return most
 }

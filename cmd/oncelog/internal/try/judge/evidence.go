@@ -87,7 +87,7 @@ func (e *Observation) commitOf(of *story.Line) *story.Line {
 
 // applied reports whether the request l arrived and was not rejected, and its transaction, if any, was committed.
 func (e *Observation) applied(l *story.Line) bool {
-	arrived := l.OK() || l.Commits() && len(l.Codes) == 0 // a ShareFetch with acknowledgements waits for records
+	arrived := l.OK() || l.StoredDespiteError() || l.Commits() && len(l.Codes) == 0 // a ShareFetch with acknowledgements waits for records
 	return arrived && !l.Unsent() && (l.Txid == "" || e.commitOf(l) != nil)
 }
 

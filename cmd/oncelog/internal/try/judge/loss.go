@@ -38,8 +38,8 @@ func (e *Observation) lost(w Wrong) (name string) {
 	for _, key := range w.Lost[:min(len(w.Lost), 3)] {
 		l := &loss{Observation: e, key: key, effect: w.Effect, work: e.workOn(key, w.Effect)}
 		l.findCommit()
-		name = cmp.Or(name, e.overwritten(key, w.Effect), l.inErrorHandler(), l.inTransaction(), l.outsideKafka(), l.inRetry(),
-			l.inWrite(), l.atStart(), l.atCommit())
+		name = cmp.Or(name, e.overwritten(key, w.Effect), l.inErrorHandler(), l.atOvertake(), l.inTransaction(),
+			l.outsideKafka(), l.inRetry(), l.inWrite(), l.atStart(), l.atCommit())
 	}
 	return name
 }

@@ -25,6 +25,10 @@ var mistakes = map[string]mistake{
 		"Turn off auto-commit (enable.auto.commit=false) and commit an offset only when the results of all records before it are acknowledged.",
 		library.WaitForWork,
 	},
+	"commit-past-unfinished": {
+		what:   "After a failed write, the program committed an offset beyond a record that it had not written yet.",
+		advice: commitInOrder,
+	},
 	"state-not-restored": {
 		what:   "A new instance continues at the committed offsets, but without the state that the earlier records had built.",
 		advice: "Commit the state, or its changelog, together with the offsets, and restore it before you process a partition.",
@@ -47,7 +51,8 @@ var mistakes = map[string]mistake{
 	},
 	"skipped-in-rebalance": {
 		"The program gave up records when its group rebalanced, but committed their offsets.",
-		"When the work on a batch fails, let the error reach the client, and commit only what is done.", library.CheckSends,
+		"If a rebalance cancels the work on a record, do not mark or commit that record. " +
+			"Let the error reach the client, and commit only what is done.", 0,
 	},
 	ReusedSequence: {
 		"The client sent a new record with the sequence number of an earlier one. The broker took it for a retry, and did not store it.",
@@ -55,7 +60,7 @@ var mistakes = map[string]mistake{
 		library.UpdateClient,
 	},
 	"no-idempotence": {
-		"The producer sent a record again because a response was lost, and the broker could not see that it was the same one.",
+		"The producer sent a record again after a timeout or a lost response, and the broker could not see that it was the same one.",
 		"Set enable.idempotence=true and acks=all" + library.RemoveConflicts + ".", library.UseIdempotence,
 	},
 	"sent-as-new": {

@@ -104,17 +104,21 @@ func atWork(changes ...story.Change) func(*Observation) bool {
 
 // hasUnfinishedWork reports whether, at the time ms, an instance waited for the hit request, or had records that were not committed.
 func (e *Observation) hasUnfinishedWork(instance int, ms float64) bool {
+	hit := e.hit()
+	waits := hit != nil && hit.Program == instance && hit.Ms <= ms && (hit.AnsweredMs == 0 || hit.AnsweredMs > ms)
+	return waits || len(e.uncommittedAt(instance, ms)) > 0
+}
+
+// uncommittedAt returns the input records that an instance had got at the time ms, and had not committed.
+func (e *Observation) uncommittedAt(instance int, ms float64) []*kgo.Record {
 	answered := func(l *story.Line) bool { return l.Program == instance && l.AnsweredMs > 0 && l.AnsweredMs <= ms }
-	if hit := e.hit(); hit != nil && hit.Program == instance && hit.Ms <= ms && !answered(hit) {
-		return true
-	}
 	deliveries := e.lines(func(l *story.Line) bool { return answered(l) && l.HasRecords() })
 	commits := e.lines(func(l *story.Line) bool {
 		return answered(l) && l.Commits() && e.applied(l) && (l.Txid == "" || answered(e.commitOf(l)))
 	})
-	return slices.ContainsFunc(e.Written, func(r *kgo.Record) bool {
-		return slices.ContainsFunc(deliveries, func(l *story.Line) bool { return delivers(l, r) }) &&
-			!slices.ContainsFunc(commits, func(l *story.Line) bool { return covers(l, r) })
+	return slices.DeleteFunc(slices.Clone(e.Written), func(r *kgo.Record) bool {
+		return !slices.ContainsFunc(deliveries, func(l *story.Line) bool { return delivers(l, r) }) ||
+			slices.ContainsFunc(commits, func(l *story.Line) bool { return covers(l, r) })
 	})
 }
 

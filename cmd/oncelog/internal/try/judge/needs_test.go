@@ -55,7 +55,7 @@ func TestANeedIsMetOnlyIfTheRequestsShowIt(t *testing.T) {
 	}{
 		{NeedsHit, []string{"fetch write:dropped"}, []string{"fetch write"}},
 		{NeedsError, []string{"fetch write:rejected", "fetch call:429"}, []string{"fetch write", "fetch call:held release"}},
-		{NeedsApplied, []string{"fetch write:applied", "fetch call:unanswered"},
+		{NeedsApplied, []string{"fetch write:applied", "fetch call:unanswered", "fetch write:timeout"},
 			[]string{"fetch write", "fetch write:applied!CONCURRENT_TRANSACTIONS", "fetch commit:unanswered!NOT_COORDINATOR"}},
 		{NeedsEndAtHit, []string{"fetch write:blocked kill", "fetch write:rejected exit", "fetch write:rejected term"},
 			[]string{"fetch write:blocked", "fetch write:blocked 2start 2kill", "fetch kill"}},

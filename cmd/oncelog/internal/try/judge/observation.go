@@ -12,6 +12,7 @@
 //	cause.go       finds the mistakes: loss.go, duplicate.go, servicecauses.go (outside Kafka), commits.go and sequence.go
 //	evidence.go    searches the requests for them; traits.go for the program's settings
 //	situations.go  finds what was at stake in the run, and so which hazards it has checked
+//	rebalance.go   finds whether a rebalance has met the work; overtaking.go whether later records could pass a failed one
 //	needs.go       checks that the situation of the run's failure has occurred
 //	baseline.go    judges a run without a failure
 //	mistakes.go    describes each mistake; advice.go fits the advice to the program
@@ -70,6 +71,7 @@ type Observation struct {
 
 	KilledInOutage    bool `json:"killed_in_outage,omitempty"`    // the failure was an outage that ended with a kill
 	KilledAfterCommit bool `json:"killed_after_commit,omitempty"` // it was a kill after all work was done and committed
+	KilledAtOvertake  bool `json:"killed_at_overtake,omitempty"`  // it was a kill at a commit that had passed a rejected record
 
 	// UnblockedMs is the time at which oncelog aborted open transactions, because nothing went on while an instance was paused.
 	UnblockedMs float64 `json:"unblocked_ms,omitempty"`

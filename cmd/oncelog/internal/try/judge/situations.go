@@ -28,13 +28,14 @@ const (
 	RejectedWrite                             // that error came from the broker, and clients do not retry it
 	ThrottledWrite                            // that error was the HTTP status 429
 	LongOutage                                // that error lasted for as long as the program retried; set by the caller
-	UncertainWrite                            // a write arrived twice, or its response was lost
+	UncertainWrite                            // a write arrived twice, or its response was lost or an error
 	LostAck                                   // the response to a Produce was lost
 	OvertakenWrite                            // an instance was paused at a write to a service, and another one wrote meanwhile
 	Shutdown                                  // SIGTERM came amid the work
-	Rebalance                                 // a second instance joined amid the work
+	Rebalance                                 // a rebalance came amid the work, and no held request hid it from the program
 	AbortedInput                              // the input had aborted records
 	ServiceError                              // a service of --uses responded to a write with an error, and the connection stayed
+	PassableWrite                             // a write was undone, and those of later records could go on
 )
 
 // Has reports whether s contains all of the given situations.
@@ -107,6 +108,7 @@ func (e *Observation) databaseWrites() []*story.Line {
 
 func (x *exposure) situations() Situations {
 	s := x.atFault() | AbortedInput.when(len(x.Aborted) > 0) | ServiceError.when(x.hit.GotServiceError())
+	s |= PassableWrite.when(x.hitsWrite() && x.letsLaterWritesPass())
 	disturbed := false // an instance was paused or has ended, so the next one replaces it
 	for _, event := range x.lines(func(l *story.Line) bool { return l.Change != "" }) {
 		switch event.Change {
@@ -135,7 +137,7 @@ func (x *exposure) hitsWrite() bool {
 }
 
 // arrived reports whether the request l reached its server and was not rejected. Its response may have been lost.
-func arrived(l *story.Line) bool { return !l.Unsent() && len(l.Codes) == 0 }
+func arrived(l *story.Line) bool { return !l.Unsent() && len(l.Codes) == 0 || l.StoredDespiteError() }
 
 // atFault returns the situations of a program that outlives the fault at one of its writes.
 func (x *exposure) atFault() Situations {
@@ -145,7 +147,7 @@ func (x *exposure) atFault() Situations {
 	}
 	if arrived(hit) {
 		lost := hit.Act == fault.LoseAnswer && !hit.Hangs
-		return UncertainWrite.when(lost || hit.Act == fault.Duplicate) | LostAck.when(lost && hit.API == "Produce")
+		return UncertainWrite.when(lost || hit.Act == fault.Duplicate || hit.AtResponse) | LostAck.when(lost && hit.API == "Produce")
 	}
 	// Without a response, the program cannot tell a lost write from one that has arrived.
 	uncertain := UncertainWrite.when(!hit.ExpectsResponse() && !hit.Hangs)
@@ -310,13 +312,4 @@ func (x *exposure) isAtWork(event *story.Line) bool {
 	}
 	delivery := x.lastDelivery(event)
 	return delivery != nil && !x.has(func(l *story.Line) bool { return precedes(l, event) && l.Ms > delivery.AnsweredMs && x.movesOffsets(l) })
-}
-
-// joinsAmidWork reports whether the instance that began at start joined the first one, which still read, wrote or committed.
-func (x *exposure) joinsAmidWork(start *story.Line) bool {
-	joins := x.has(func(l *story.Line) bool { return l.Program == start.Program && (l.Joins || l.HasRecords()) })
-	return joins && x.has(func(l *story.Line) bool {
-		works := l.HasRecords() || l == x.hit
-		return works && l.Program == 1 && l.AnsweredMs > start.Ms
-	})
 }

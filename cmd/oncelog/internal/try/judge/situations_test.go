@@ -35,6 +35,7 @@ func scripted(t *testing.T, script string) *Observation {
 		"kill":      {Change: story.Killed},
 		"term":      {Change: story.Interrupted},
 		"exit":      {Change: story.Exited},
+		"heartbeat": {API: "Heartbeat"},
 		"pause":     {Change: story.Paused},
 		"start":     {Change: story.Started},
 	}
@@ -43,6 +44,7 @@ func scripted(t *testing.T, script string) *Observation {
 		"dropped": {Act: fault.Drop}, "unanswered": {Act: fault.LoseAnswer}, "held": {Act: fault.Hold, AnsweredMs: 100},
 		"rejected": {Act: "error", Codes: []string{"RECORD_LIST_TOO_LARGE"}}, "429": {Act: fault.Hold, Codes: []string{"429"}},
 		"moved": {Act: "error", Codes: []string{"NOT_LEADER_FOR_PARTITION"}}, "": {},
+		"timeout": {Act: "error", AtResponse: true, Codes: []string{"REQUEST_TIMED_OUT"}},
 	}
 	e := &Observation{Outputs: []string{"topic"}, Services: []string{"PAY"}, UsualCommits: true, Producer: !strings.Contains(script, "fetch")}
 	e.Written = []*kgo.Record{{Topic: "orders", Key: []byte("a")}, {Topic: "orders", Key: []byte("a"), Offset: 1}}
@@ -58,7 +60,7 @@ func scripted(t *testing.T, script string) *Observation {
 			program++
 		}
 		l.Ms, l.AnsweredMs, l.Program = ms, ms+1+f.AnsweredMs, program
-		l.Act, l.Hangs, l.Codes = f.Act, f.Hangs, f.Codes
+		l.Act, l.Hangs, l.Codes, l.AtResponse = f.Act, f.Hangs, f.Codes, f.AtResponse
 		e.Story = append(e.Story, l)
 	}
 	return e
@@ -85,13 +87,14 @@ func TestSituationsFollowFromWhatWasAtStake(t *testing.T) {
 		{"topic", "fetch write commit term exit start", RestartAfterCommit},
 		{"topic", "fetch write:held start fetch", Rebalance},
 		{"topic", "fetch write commit start fetch", 0},
-		{"topic", "fetch write:rejected", FailedWrite | RejectedWrite},
-		{"topic", "fetch write:moved", 0},
+		{"topic", "fetch write:rejected", FailedWrite | RejectedWrite | PassableWrite},
+		{"topic", "fetch write:moved", PassableWrite},
+		{"topic", "fetch write:timeout", UncertainWrite},
 		{"topic", "write:applied kill start", CrashAfterWrite},
 		{"topic", "write write:blocked kill start", CrashBeforeWrite}, // A relay has marked its first record by then.
 		{"topic", "write:unanswered", UncertainWrite | LostAck},
-		{"PAY", "fetch call:429", FailedWrite | ThrottledWrite},
-		{"PAY", "fetch call:dropped other:rejected", FailedWrite | RejectedWrite},
+		{"PAY", "fetch call:429", FailedWrite | ThrottledWrite | PassableWrite},
+		{"PAY", "fetch call:dropped other:rejected", FailedWrite | RejectedWrite | PassableWrite},
 		{"PAY", "fetch call:unanswered other:rejected", UncertainWrite}, // The handler had nothing to lose.
 		{"rows", "fetch insert:applied kill start", CrashAfterWrite},
 		{"rows", "fetch savepoint:applied kill start fetch insert", 0},

@@ -25,6 +25,7 @@ const (
 	SideEffects     // it has results outside Kafka
 	RepeatsKeys     // several input records have the same key
 	WritesChangelog // it has a state store
+	OutOfOrder      // outside transactions, it writes the results of a partition in another order than that of their offsets
 )
 
 // Has reports whether t contains all of the given traits.
@@ -56,5 +57,6 @@ func (e *Observation) Traits() (t Traits) {
 			add(Plain, l.Txid == "")
 		}
 	}
+	add(OutOfOrder, !t.Has(Transacts) && e.writesOutOfOrder())
 	return t
 }

@@ -63,7 +63,7 @@ func Choose(l *Learned, s *config.Settings) []Failure {
 //   - Each distinct write to a database gets an error.
 //   - With --uses, the pauses within the work on a record come twice: once briefly, and once for the session timeout.
 //   - One crash comes at a later record, which the seed chooses.
-//   - A run with a backlog and a restart after a quiet spell come last.
+//   - The failures of closingFailures come last.
 func Planned(l *Learned, s *config.Settings) []Failure {
 	planned, _ := ranked(l, s)
 	return planned
@@ -105,7 +105,7 @@ func ranked(l *Learned, s *config.Settings) (planned, rest []Failure) {
 		planned = append(planned, rest[at])
 		rest = slices.Delete(rest, at, at+1)
 	}
-	return slices.Concat(inRounds(planned), serviceErrors(l), longPauses(l, s, planned), closingFailures(l, s)), inRounds(rest)
+	return slices.Concat(inRounds(planned), serviceErrors(l), longPauses(l, s, planned), closingFailures(l, s, planned)), inRounds(rest)
 }
 
 // laterKills returns the indexes of the failures in rest that repeat a planned kill after a write at a later record.

@@ -12,16 +12,28 @@ import (
 const BacklogRecords = 1500
 
 // closingFailures returns the failures that end the default plan. They draw no random number, so each seed keeps its other failures.
-func closingFailures(l *Learned, s *config.Settings) (all []Failure) {
-	write := slices.IndexFunc(l.Steps, func(step story.Step) bool {
-		return step.API == "Produce" && slices.Contains(s.Outputs, step.Topic) && getsResponse(&step, l, s)
+// planned has those others.
+func closingFailures(l *Learned, s *config.Settings, planned []Failure) (all []Failure) {
+	writes := slices.DeleteFunc(slices.Clone(l.Steps), func(step story.Step) bool {
+		return step.API != "Produce" || !slices.Contains(s.Outputs, step.Topic) || !getsResponse(&step, l, s)
 	})
-	if write >= 0 && takesAnyInput(s) {
-		all = append(all, Failure{Act: Backlog, Step: l.Steps[write]})
+	if len(writes) > 0 && takesAnyInput(s) {
+		all = append(all, Failure{Act: Backlog, Step: writes[0]})
 	}
 	fetch := slices.IndexFunc(l.Steps, func(step story.Step) bool { return story.IsFetch(step.API) && slices.Contains(s.Inputs, step.Topic) })
 	if fetch >= 0 && l.Stays {
 		all = append(all, Failure{Act: QuietRestart, Step: l.Steps[fetch]})
+	}
+	// A transaction that has had a rejected write must not commit at all, which the kind reject tests.
+	if len(writes) > 0 && reads(nil, l, s) && l.Kinds["EndTxn"] == 0 {
+		all = append(all, Failure{Act: RejectOvertaken, Step: writes[0]})
+	}
+	rebalancesAtWrite := func(f Failure) bool { return f.Act == "rebalance" && f.Step.API == "Produce" }
+	if len(writes) > 0 && StaysInGroup(nil, l, s) && !slices.ContainsFunc(planned, rebalancesAtWrite) {
+		all = append(all, Failure{Act: RebalanceAtWrite, Step: writes[0]})
+	}
+	if at := slices.IndexFunc(writes, func(w story.Step) bool { return !slices.Contains(l.LeaderAcked, w.Topic) }); at >= 0 {
+		all = append(all, Failure{Act: TimedOut, Step: writes[at]})
 	}
 	return all
 }

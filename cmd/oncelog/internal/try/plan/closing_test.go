@@ -17,22 +17,28 @@ func relay() (*Learned, *config.Settings) {
 }
 
 func TestWhoGetsTheClosingFailures(t *testing.T) {
-	both, restart := []Act{Backlog, QuietRestart}, []Act{QuietRestart}
+	all := []Act{Backlog, QuietRestart, RejectOvertaken, RebalanceAtWrite, TimedOut}
+	withoutBacklog := all[1:]
 	for name, c := range map[string]struct {
 		change func(*Learned, *config.Settings)
 		want   []Act
 	}{
-		"a relay":   {func(*Learned, *config.Settings) {}, both},
-		"--schema":  {func(_ *Learned, s *config.Settings) { s.Schema = "order.avsc" }, both},
-		"a job":     {func(l *Learned, _ *config.Settings) { l.Stays = false }, []Act{Backlog}},
-		"acks=0":    {func(l *Learned, _ *config.Settings) { l.Unacknowledged = []string{"out"} }, restart},
-		"--records": {func(_ *Learned, s *config.Settings) { s.RecordsIsDefault = false }, restart},
-		"--data":    {func(_ *Learned, s *config.Settings) { s.Data = "in.csv" }, restart},
-		"--before":  {func(_ *Learned, s *config.Settings) { s.Before = "reset" }, restart},
-		"--uses":    {func(_ *Learned, s *config.Settings) { s.Uses = []string{"DB"} }, restart},
-		"--calls":   {func(_ *Learned, s *config.Settings) { s.Calls = []string{"PAY"} }, restart},
-		"--effects": {func(_ *Learned, s *config.Settings) { s.Effects = []string{"stdout"} }, restart},
-		"no input":  {func(_ *Learned, s *config.Settings) { s.Inputs = nil }, nil},
+		"a relay":   {func(*Learned, *config.Settings) {}, all},
+		"--schema":  {func(_ *Learned, s *config.Settings) { s.Schema = "order.avsc" }, all},
+		"a job":     {func(l *Learned, _ *config.Settings) { l.Stays = false }, []Act{Backlog, RejectOvertaken, TimedOut}},
+		"acks=0":    {func(l *Learned, _ *config.Settings) { l.Unacknowledged = []string{"out"} }, []Act{QuietRestart}},
+		"acks=1":    {func(l *Learned, _ *config.Settings) { l.LeaderAcked = []string{"out"} }, all[:4]},
+		"--records": {func(_ *Learned, s *config.Settings) { s.RecordsIsDefault = false }, withoutBacklog},
+		"--data":    {func(_ *Learned, s *config.Settings) { s.Data = "in.csv" }, withoutBacklog},
+		"--before":  {func(_ *Learned, s *config.Settings) { s.Before = "reset" }, withoutBacklog},
+		"--uses":    {func(_ *Learned, s *config.Settings) { s.Uses = []string{"DB"} }, withoutBacklog},
+		"--calls":   {func(_ *Learned, s *config.Settings) { s.Calls = []string{"PAY"} }, withoutBacklog},
+		"--effects": {func(_ *Learned, s *config.Settings) { s.Effects = []string{"stdout"} }, withoutBacklog},
+		"no output": {func(_ *Learned, s *config.Settings) { s.Outputs = nil }, []Act{QuietRestart}},
+		"no input":  {func(_ *Learned, s *config.Settings) { s.Inputs = nil }, []Act{TimedOut}},
+		"transactions": {func(l *Learned, _ *config.Settings) { // Its plan has a rebalance at the write already.
+			l.Steps, l.Kinds = append(l.Steps[:2], story.Step{API: "EndTxn", Nth: 1}), map[string]int{"EndTxn": 1}
+		}, []Act{Backlog, QuietRestart, TimedOut}},
 	} {
 		l, s := relay()
 		c.change(l, s)

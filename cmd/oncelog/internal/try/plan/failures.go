@@ -82,6 +82,11 @@ const (
 	ServiceError Act = "service-error"
 	TxnInput     Act = "txn-input"
 	TxnInputStop Act = "txn-input-stop"
+
+	KillOvertaken    Act = "kill-overtaken"
+	RejectOvertaken  Act = "reject-overtaken"
+	RebalanceAtWrite Act = "rebalance-at-write"
+	TimedOut         Act = "timed-out"
 )
 
 // A Kind defines one kind of failure. A program that the failure kills or stops is restarted.
@@ -116,8 +121,10 @@ type Kind struct {
 	Transactional bool
 	// Signals failures pause the program or ask it to end, which Windows cannot do.
 	Signals bool
-	// Closing failures come after all others of the default plan. They have several steps.
+	// Closing failures come after all others of the default plan, and closingFailures chooses their step.
 	Closing bool
+	// StartsEarly failures take as long as many other runs. They start first if others can go on beside them.
+	StartsEarly bool
 	// Rank is above 0 if the failure is rare, or races with the program's own work. Among runs with the same harm, the
 	// verdict cites one with the lowest rank.
 	Rank    int

@@ -14,6 +14,9 @@ import (
 // delay the request (at=request), not its response, and by less than retryTime: while a response is late, the program
 // looks idle, and the run would end.
 //
+// A rule that holds or hangs a request also stops all later requests of that connection, and some clients have only one. If a
+// failure relies on such requests, a judge.Situations must state that they came.
+//
 // A failure that is only a rule needs no other code. The verdict, the causes, the timeline and the page are derived from the
 // requests of a run, and support all rules that drop, duplicate or hold a request, lose its response, or respond with
 // an error.
@@ -91,8 +94,8 @@ var kinds = []Kind{
 		rule:       "hold",
 		priorities: map[string]int{"ShareAcknowledge": 2},
 	},
-	{ // No offset is committed while the work on its record is under way.
-		act:        "kill-overtaken",
+	{ // No offset is committed while the work on its record is under way. Only a write on another connection can overtake it.
+		act:        KillOvertaken,
 		what:       "killed while %s was under way, after a later commit",
 		Needs:      needs(judge.NeedsEndAtHit),
 		rule:       "drop then=hang",
@@ -136,27 +139,29 @@ var kinds = []Kind{
 		Survived:   true,
 	},
 	{ // The same for a program that retries for longer, or tries again from a retry topic.
-		act:        "down-long",
-		what:       "the service was down for as long as the program retried, beginning with %s",
-		Needs:      needs(judge.NeedsHit),
-		Rank:       2,
-		rule:       "drop then=hang",
-		priorities: map[string]int{story.APIRequest: 9, story.APICall: 9},
-		slow:       true,
-		Survived:   true,
-		Long:       true,
+		act:         "down-long",
+		what:        "the service was down for as long as the program retried, beginning with %s",
+		Needs:       needs(judge.NeedsHit),
+		Rank:        2,
+		rule:        "drop then=hang",
+		priorities:  map[string]int{story.APIRequest: 9, story.APICall: 9},
+		slow:        true,
+		Survived:    true,
+		Long:        true,
+		StartsEarly: true,
 	},
 	{ // The same at the broker.
-		act:        "reject-long",
-		what:       "the broker rejected each write for as long as the program retried, beginning with %s",
-		Needs:      needs(judge.NeedsError),
-		Rank:       2,
-		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
-		priorities: map[string]int{"Produce": 12},
-		slow:       true,
-		Survived:   true,
-		Long:       true,
-		applies:    mayBeRejected,
+		act:         "reject-long",
+		what:        "the broker rejected each write for as long as the program retried, beginning with %s",
+		Needs:       needs(judge.NeedsError),
+		Rank:        2,
+		rule:        "error code=RECORD_LIST_TOO_LARGE times=all",
+		priorities:  map[string]int{"Produce": 12},
+		slow:        true,
+		Survived:    true,
+		Long:        true,
+		StartsEarly: true,
+		applies:     mayBeRejected,
 	},
 	{ // A record whose work has failed does not wait in memory alone.
 		act:        "down-killed",
@@ -352,7 +357,8 @@ var kinds = []Kind{
 		Second:     true,
 		applies:    StaysInGroup,
 	},
-	{ // The same with input that keeps arriving, so that the program has uncommitted work when it gives them up.
+	{ // The same with input that keeps arriving, so that the program has uncommitted work when it gives them up. That fails
+		// if its fetches wait behind the held heartbeat.
 		act:        "rebalance-amid-input",
 		what:       "a second instance joined after %s, while more input arrived",
 		Needs:      needs(judge.NeedsRebalance),
@@ -387,19 +393,47 @@ var kinds = []Kind{
 		Signals: true,
 	},
 	{ // After a rejected write, the program keeps what it has fetched ahead. It also handles the next error as it did the first.
-		act:     Backlog,
-		what:    "the broker rejected single writes amid a backlog, beginning with %s",
+		act:         Backlog,
+		what:        "the broker rejected single writes amid a backlog, beginning with %s",
+		Needs:       needs(judge.NeedsError),
+		Rank:        2,
+		rule:        "error code=RECORD_LIST_TOO_LARGE",
+		Closing:     true,
+		StartsEarly: true,
+	},
+	{ // The next instance continues behind the last commit, even if the markers of its transaction are late.
+		act:         QuietRestart,
+		what:        "killed after a quiet spell and one more record",
+		Needs:       needs(judge.NeedsRestart, judge.NeedsResultAfterQuiet),
+		Rank:        2,
+		Closing:     true,
+		StartsEarly: true,
+	},
+	{ // No commit passes a record that is still being retried. Unlike a hanging write, a rejected one lets the next writes through.
+		act:     RejectOvertaken,
+		what:    "the broker rejected %s, while the other writes went on",
 		Needs:   needs(judge.NeedsError),
-		Rank:    2,
+		Rank:    4,
 		rule:    "error code=RECORD_LIST_TOO_LARGE",
 		Closing: true,
 	},
-	{ // The next instance continues behind the last commit, even if the markers of its transaction are late.
-		act:     QuietRestart,
-		what:    "killed after a quiet spell and one more record",
-		Needs:   needs(judge.NeedsRestart, judge.NeedsResultAfterQuiet),
+	{ // The program does not commit the records whose work a rebalance has cancelled. A held write keeps that work unfinished.
+		act:     RebalanceAtWrite,
+		what:    "a second instance joined while %s was under way",
+		Needs:   needs(judge.NeedsRebalance),
 		Rank:    2,
+		rule:    "hold",
+		Second:  true,
 		Closing: true,
+	},
+	{ // The client takes an error for neither a success nor a failure. Kafka responds like this if its followers are slow.
+		act:      TimedOut,
+		what:     "the broker stored %s, but responded with REQUEST_TIMED_OUT",
+		Needs:    needs(judge.NeedsError, judge.NeedsApplied),
+		Rank:     2,
+		rule:     "error code=REQUEST_TIMED_OUT at=answer",
+		Survived: true,
+		Closing:  true,
 	},
 }
 

@@ -30,6 +30,7 @@ type Learned struct {
 	NeverCommits   bool           `json:"never_commits,omitempty"`
 	Kinds          map[string]int `json:"kinds,omitempty"`  // requests by API
 	Unacknowledged []string       `json:"silent,omitempty"` // topics that it writes to with acks=0, so there is no response
+	LeaderAcked    []string       `json:"-"`                // topics that it writes to with acks=1, so no follower is waited for
 
 	Pause       float64                `json:"pause,omitempty"`        // the longest time before a result, in seconds, if above --quiet
 	CommitsLast bool                   `json:"commits_last,omitempty"` // when it has committed all its input, its work is done

@@ -39,7 +39,7 @@ var defaultPoints = map[Act]points{
 	KillBefore:             eachWrite | eachCommit,
 	KillApplied:            eachEnd | unknownSteps | eachCommit,
 	KillAnswered:           unseenWork,
-	"kill-overtaken":       firstWrite | eachEnd,
+	KillOvertaken:          firstWrite | eachEnd,
 	"kill-unconfirmed":     eachWrite,
 	"kill-amid-input":      firstEnd | firstCommit,
 	"kill-broker":          firstWrite | firstCommit,

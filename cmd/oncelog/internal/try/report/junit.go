@@ -45,7 +45,9 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 		if run.Unfinished {
 			c.Output = run.Result()
 		}
-		if verdict.Breaks(&wrong, expected) || expected != "" && (run.Stops != nil || run.FailsUnfinished()) {
+		if run.Unconfirmed {
+			c.Skipped = &junit.Message{Message: run.Result()}
+		} else if verdict.Breaks(&wrong, expected) || expected != "" && (run.Stops != nil || run.FailsUnfinished()) {
 			c.Skipped = nil
 			c.Failure = &junit.Message{Message: c.Output, Text: advice(run, r.Settings.AgainCommand(run.N))}
 		}

@@ -408,6 +408,8 @@ func outcome(l *story.Line) string {
 		return "; the broker gets the request twice"
 	case l.Act == fault.Hold:
 		return "; the request is delayed"
+	case l.StoredDespiteError():
+		return "; the broker stores that, but responds with " + l.Codes[0]
 	case story.IsHeartbeat(l.API) || l.API == "":
 		return ""
 	case len(l.Codes) > 0:

@@ -62,6 +62,8 @@ type Line struct {
 	HeldBack bool      `json:"held_back,omitempty"`   // held in a repeated run, because the original run had not sent it before its failure
 	Fault    string    `json:"fault,omitempty"`       // the rule as text
 
+	AtResponse bool `json:"fault_at_response,omitempty"` // the broker served the request, and an error replaced its response
+
 	Joins      bool `json:"joins,omitempty"` // it joins a group
 	Rebalances bool `json:"-"`               // its response changes the assignment of a member of the new group protocol
 
@@ -104,6 +106,7 @@ func (l *Line) HitBy(rule *fault.Rule) {
 	l.Fault = rule.String()
 	l.Act = rule.Act
 	l.Hangs = rule.Then == "hang"
+	l.AtResponse = rule.Act == fault.Error && rule.At == "answer"
 	l.HeldBack = rule.Act == fault.Hold && rule.Times == 0 // the rules of failures hit only once
 }
 
@@ -211,9 +214,12 @@ func (l *Line) GotServiceError() bool {
 
 // Unsent reports whether a fault kept the request from reaching the broker.
 func (l *Line) Unsent() bool {
-	rejected := l.API == "Produce" && l.Act == fault.Error // also if no response shows it
+	rejected := l.API == "Produce" && l.Act == fault.Error && !l.AtResponse // also if no response shows it
 	return l.Act == fault.Drop || rejected || l.HeldBack && l.AnsweredMs == 0
 }
+
+// StoredDespiteError reports whether the request's only error is the one that a fault has put into its response.
+func (l *Line) StoredDespiteError() bool { return l.AtResponse && len(l.Codes) == 1 }
 
 // Precedes reports whether the commit l happened before the Produce request write. A client does not wait for a write
 // with acks=0, so a commit that follows it on another connection can overtake it. In that case the commit's response

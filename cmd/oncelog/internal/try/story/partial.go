@@ -18,7 +18,7 @@ func (l *Line) Split() []Line {
 	served.Parts, served.Codes = slices.DeleteFunc(slices.Clone(l.Parts), isFailed), nil
 	failed.Parts, failed.SameRequest = slices.DeleteFunc(slices.Clone(l.Parts), isServed), true
 	if l.Act == fault.Error { // other faults hit the whole request
-		served.Act, served.Fault = "", ""
+		served.Act, served.Fault, served.AtResponse = "", "", false
 	}
 	served.Steps, failed.Steps = nil, nil
 	for _, step := range l.Steps {

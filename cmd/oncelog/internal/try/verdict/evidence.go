@@ -202,7 +202,12 @@ func (r *Run) shows(needs judge.Situations) bool {
 func (r *Run) noteSituations(e *judge.Observation) {
 	r.Situations, r.UnsentBatch = e.Situations(), e.Remembers && e.MissesUnsentBatch()
 	r.Hidden = e.HiddenLosses()
+	awaitsOvertaking := r.Failure.Act == plan.KillOvertaken || r.Failure.Act == plan.RejectOvertaken
+	r.HitLastRecords = awaitsOvertaking && e.HitLastRecords()
 	for effect, seen := range r.Situations {
+		if !awaitsOvertaking { // No kill would have followed the commit.
+			r.Situations[effect] &^= judge.PassableWrite
+		}
 		if seen.Has(judge.FailedWrite) && r.Failure.Kind().Long {
 			r.Situations[effect] |= judge.LongOutage
 		}

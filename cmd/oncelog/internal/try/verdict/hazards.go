@@ -35,7 +35,7 @@ var hazards = []hazard{
 	{"unchecked-send", judge.Produces, "a rejected write", inRuns(judge.RejectedWrite)},
 	{"leader-failure", judge.Acks1, "a leader that fails before replication", nil},
 	{"retry-without-idempotence", judge.Plain, "a lost response to a write", inRuns(judge.LostAck)},
-	{"application-resend", judge.Plain, "a send that times out but is stored", nil},
+	{"application-resend", judge.Plain, "a send that is stored but outlasts the client's timeout", nil},
 	{"reused-sequence", judge.Idempotent, "a lost response to a write", inRuns(judge.LostAck)},
 	{"unclean-election", 0, "an unclean leader election", nil},
 	{"commit-timeout", judge.Transacts, "a commit that times out but succeeds", nil},
@@ -49,6 +49,7 @@ var hazards = []hazard{
 	{"aborted-input", judge.Consumes, "aborted input", inRuns(judge.AbortedInput)},
 	{"transaction-markers", judge.Consumes, "SIGTERM amid input from transactions", inRuns(judge.AbortedInput | judge.Shutdown)},
 	{"commit-before-work", judge.Consumes, "a crash", atEachOutput(judge.CrashBeforeWrite)},
+	{"commit-past-unfinished", judge.OutOfOrder, "a write that fails while those of later records succeed", inRuns(judge.PassableWrite)},
 	{"crash-before-commit", judge.Consumes, "a crash", atEachOutput(judge.CrashAfterWrite)},
 	{"rebalance-before-commit", judge.Consumes, "a rebalance", inRuns(judge.Rebalance)},
 	{"shutdown", 0, "SIGTERM", inRuns(judge.Shutdown)},
@@ -63,7 +64,7 @@ var hazards = []hazard{
 	{"commit-after-failed-send", judge.Transacts | judge.Produces, "a rejected write", inRuns(judge.RejectedWrite)},
 	{"expired-transactional-id", judge.Transacts, "a shared or expired transactional id", nil},
 	{"offsets-in-later-transaction", transforms, "a crash at the end of a transaction", inRuns(judge.CrashAfterEndTxn)},
-	{"epoch-bump", judge.Idempotent | judge.Plain, "a send that times out but is stored", nil},
+	{"epoch-bump", judge.Idempotent | judge.Plain, "a send that is stored but outlasts the client's timeout", nil},
 	{"dual-write", judge.Produces | judge.SideEffects, "a crash", atEachOutput(judge.CrashBeforeWrite)},
 	{"repeated-event", judge.Consumes, "an event that is in the input twice", (*Result).checksRepeatedEvent},
 	{"slow-batch", judge.Consumes, "a batch that outlasts the poll interval", nil},
@@ -221,14 +222,13 @@ func (r *Result) HazardsSentence() string {
 // that ends with a signal counts as long if the program had given the record up by then.
 func (r *Result) losesOnlyInLongOutages(effect string) (long bool) {
 	for _, one := range r.Tried {
-		endsOutage := slices.Contains([]plan.Act{"down-killed", "down-stopped", "reject-killed", "reject-stopped"}, one.Failure.Act)
 		switch {
 		case !one.Judged() || len(one.Wrong(effect).Lost) == 0:
 		case one.LostUnsent: // The program has not given these up, so the length of the outage may not matter.
 			return false
 		case one.Failure.Kind().Long:
 			long = true
-		case !endsOutage || slices.ContainsFunc(one.Causes, func(c judge.Cause) bool { return c.Name == judge.CommittedAtShutdown }):
+		case !one.endsOutage() || slices.ContainsFunc(one.Causes, func(c judge.Cause) bool { return c.Name == judge.CommittedAtShutdown }):
 			return false
 		}
 	}
@@ -240,6 +240,11 @@ func (r *Result) losesOnlyInLongOutages(effect string) (long bool) {
 	lacksBacklog := backlog != nil && !backlog.isEvidence() ||
 		slices.ContainsFunc(r.UntriedKinds, func(c plan.Case) bool { return c.Act == plan.Backlog })
 	return long && survivesError && survivesCrash && !lacksBacklog
+}
+
+// endsOutage reports whether the run's failure is a signal during an outage.
+func (r *Run) endsOutage() bool {
+	return slices.Contains([]plan.Act{"down-killed", "down-stopped", "reject-killed", "reject-stopped"}, r.Failure.Act)
 }
 
 // abortedWithoutFailure returns a condition if the baseline run left results of the output only in aborted transactions.

@@ -45,6 +45,26 @@ func (r *Result) backlogRun() *Run {
 	return nil
 }
 
+func (r *Result) hasLossInEachOutput() bool {
+	return len(r.Effects) > 0 && !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost == 0 })
+}
+
+// AddsNothingTo reports whether the verdict on the other runs would stay the same with r: it has only losses and duplicates,
+// and they show each of these in the same output. A loss in an outage or of a new group is not enough, because it is rarer.
+func (r *Run) AddsNothingTo(others []Run) bool {
+	shown := func(effect string, has func(*Run, judge.Wrong) bool) bool {
+		return slices.ContainsFunc(others, func(other Run) bool { return other.Judged() && has(&other, other.Wrong(effect)) })
+	}
+	loses := func(one *Run, w judge.Wrong) bool {
+		return len(w.Lost) > 0 && !one.HasNewGroup() && !one.Failure.Kind().Long && !one.endsOutage()
+	}
+	duplicates := func(_ *Run, w judge.Wrong) bool { return len(w.Doubled) > 0 }
+	return r.Stops == nil && !slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool {
+		isNew := len(w.Lost) > 0 && !shown(w.Effect, loses) || len(w.Doubled) > 0 && !shown(w.Effect, duplicates)
+		return isNew || len(w.Differs)+len(w.Aborted) > 0
+	})
+}
+
 // backlogGaps returns what the run with a backlog has left out.
 func (r *Result) backlogGaps() (all []gap) {
 	run := r.backlogRun()
@@ -57,7 +77,7 @@ func (r *Result) backlogGaps() (all []gap) {
 	case !run.isEvidence():
 		return nil
 	}
-	if n := run.Failure.Records; n < plan.BacklogRecords {
+	if n := run.Failure.Records; n < plan.BacklogRecords && !run.HasLoss() && !r.hasLossInEachOutput() {
 		all = append(all, gap{fmt.Sprintf("a backlog of more than %d records (the program or the machine is slow)", n),
 			fmt.Sprintf("The backlog had %d records, because the program did not finish %d in time. They may fit into one poll.",
 				n, plan.BacklogRecords)})

@@ -133,3 +133,43 @@ func TestOnlyAProgramWithATimerIsToldToShortenIt(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSizeOfABacklogIsNoGapAfterALoss(t *testing.T) {
+	for _, lost := range [][]int{{0}, {1}, {1, 0}, {1, 1}} {
+		r := &Result{Tried: []Run{{Outcome: Kept, Rejected: 4, Failure: plan.Failure{Act: plan.Backlog, Records: 300}}}}
+		for _, n := range lost {
+			r.Effects = append(r.Effects, Effect{Lost: n})
+		}
+		if gaps := r.backlogGaps(); (len(gaps) > 0) != slices.Contains(lost, 0) {
+			t.Errorf("with the losses %v, the gaps are %q", lost, gaps)
+		}
+	}
+}
+
+func TestOnlyAHarmThatIsKnownAddsNothing(t *testing.T) {
+	after := func(act plan.Act, lost, doubled int) []Run {
+		r := judged(1, Broken, lost, doubled)
+		r.Failure.Act = act
+		return []Run{r}
+	}
+	stops, differs := judged(2, Broken, 0, 1), judged(2, Broken, 0, 1)
+	stops.Stops, differs.Effects[0].Differs = new(judge.Stop), []string{"a"}
+	for name, c := range map[string]struct {
+		run    Run
+		others []Run
+		want   bool
+	}{
+		"a known duplicate":      {judged(2, Broken, 0, 1), after(plan.KillBefore, 0, 1), true},
+		"a known loss":           {judged(2, Broken, 1, 0), after(plan.KillBefore, 1, 0), true},
+		"a new duplicate":        {judged(2, Broken, 0, 1), after(plan.KillBefore, 1, 0), false},
+		"a new loss":             {judged(2, Broken, 1, 1), after(plan.KillBefore, 0, 1), false},
+		"a loss without outage":  {judged(2, Broken, 1, 0), after("reject-long", 1, 0), false},
+		"a loss of an old group": {judged(2, Broken, 1, 0), after(plan.KillNewGroup, 1, 0), false},
+		"a stop":                 {stops, after(plan.KillBefore, 1, 1), false},
+		"a value":                {differs, after(plan.KillBefore, 1, 1), false},
+	} {
+		if got := c.run.AddsNothingTo(c.others); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}

@@ -120,6 +120,7 @@ type Run struct {
 	Lacks        string `json:"lacks,omitempty"`
 	Rejected     int    `json:"rejected_writes,omitempty"` // amid a backlog
 	Unrepeatable bool   `json:"unrepeatable,omitempty"`    // Untried: a backlog gives no repeatable result without a failure
+	Unconfirmed  bool   `json:"unconfirmed,omitempty"`     // Broken: its harm amid a backlog does not count, because other runs have shown it
 	LateMarkers  bool   `json:"late_markers,omitempty"`    // the next instance started before the last transaction had its markers
 
 	// Results were missing, and oncelog restarted the program or aborted its transaction although it might still have committed.
@@ -141,6 +142,7 @@ type Run struct {
 	LostUnsent  bool                        `json:"-"` // see Observation.LostOnlyUnsent
 	UnsentBatch bool                        `json:"-"` // see Observation.MissesUnsentBatch
 
+	HitLastRecords bool          `json:"-"` // its failure waits for an overtaking commit; see Observation.HitLastRecords
 	Traits         judge.Traits  `json:"-"`
 	BaselineCauses []judge.Cause `json:"-"` // of the control run, for Result
 	NeverCommits   bool          `json:"-"` // the program had time to commit offsets, and did not

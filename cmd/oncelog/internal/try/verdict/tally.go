@@ -52,6 +52,9 @@ func Tally(want []judge.Yield, runs []Run) (effects []Effect, judged int) {
 			continue
 		}
 		judged++
+		if r.Unconfirmed {
+			continue
+		}
 		for j := range effects {
 			effects[j].add(runs, r)
 		}
@@ -113,6 +116,7 @@ func (e *Effect) clearer(runs []Run, a, b int, harm judge.Harm, size func(judge.
 		func(n int) bool { return !runs[n-1].HasNewGroup() },
 		func(n int) bool { return harm == judge.Doubled && runs[n-1].isPlainRebalance("rebalance-amid-input") },
 		func(n int) bool { return harm == judge.Doubled && runs[n-1].isPlainRebalance("rebalance") }, // which delays a request too
+		func(n int) bool { return harm == judge.Doubled && runs[n-1].isPlainRebalance(plan.RebalanceAtWrite) },
 		func(n int) bool {
 			k := runs[n-1].Failure.Kind()
 			return k.Survived && !k.Long && slices.ContainsFunc(e.causesOf(runs, n, harm), judge.Cause.IgnoresError)

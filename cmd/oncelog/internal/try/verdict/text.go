@@ -77,6 +77,9 @@ func (r *Run) Result() string {
 	if r.Stops != nil {
 		all = append(all, r.Stops.String())
 	}
+	if r.Unconfirmed {
+		all = append(all, "the verdict does not count this, because other runs show the same harm without a backlog")
+	}
 	if r.Revived {
 		all = append(all, "the program went on only after a restart")
 	}

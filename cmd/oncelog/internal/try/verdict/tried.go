@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
@@ -13,32 +14,38 @@ import (
 type family struct {
 	words string
 	acts  []plan.Act
-	needs story.Change // that the run must show, because the program may have exited before it; "" for none
+	needs func(*Run) bool // what the run must show beyond the needs of its kind; nil for nothing
+}
+
+// sawChange returns the need of a signal, which a program lacks that has exited before it.
+func sawChange(c story.Change) func(*Run) bool {
+	return func(r *Run) bool { return slices.Contains(r.Changes, c) }
 }
 
 // families names the failures of the program and the brokers, and those of a connection.
 var families = []family{
 	{"crashes", []plan.Act{
 		plan.KillBefore, plan.KillApplied, plan.KillAnswered, plan.KillNewGroup, plan.Restart, plan.QuietRestart, "kill-accepted",
-		"kill-uncommitted", "kill-expired", "kill-overtaken", "kill-unconfirmed", "kill-amid-input", "down-killed", "reject-killed",
-	}, story.Killed},
-	{"shutdowns", []plan.Act{"stop", "down-stopped", "reject-stopped", plan.TxnInputStop}, story.Interrupted},
-	{"pauses", []plan.Act{plan.Pause, plan.LongPause}, story.Paused},
-	{"rebalances", []plan.Act{"rebalance", "rebalance-amid-input"}, ""},
-	{"lost requests", []plan.Act{"lose-request"}, ""},
-	{"lost responses", []plan.Act{"lose-answer"}, ""},
-	{"repeated requests", []plan.Act{plan.Repeat}, ""},
-	{"rejected writes", []plan.Act{"reject", "reject-long"}, ""},
-	{"rejected writes amid a backlog", []plan.Act{plan.Backlog}, ""},
-	{"retriable errors", []plan.Act{"move"}, ""},
-	{"broker crashes", []plan.Act{"kill-broker"}, ""},
-	{"expired record locks", []plan.Act{"expire-locks"}, ""},
+		"kill-uncommitted", "kill-expired", plan.KillOvertaken, "kill-unconfirmed", "kill-amid-input", "down-killed", "reject-killed",
+	}, sawChange(story.Killed)},
+	{"shutdowns", []plan.Act{"stop", "down-stopped", "reject-stopped", plan.TxnInputStop}, sawChange(story.Interrupted)},
+	{"pauses", []plan.Act{plan.Pause, plan.LongPause}, sawChange(story.Paused)},
+	{"rebalances", []plan.Act{"rebalance", "rebalance-amid-input", plan.RebalanceAtWrite}, func(r *Run) bool { return r.shows(judge.Rebalance) }},
+	{"lost requests", []plan.Act{"lose-request"}, nil},
+	{"lost responses", []plan.Act{"lose-answer"}, nil},
+	{"repeated requests", []plan.Act{plan.Repeat}, nil},
+	{"rejected writes", []plan.Act{"reject", "reject-long", plan.RejectOvertaken}, nil},
+	{"rejected writes amid a backlog", []plan.Act{plan.Backlog}, nil},
+	{"write timeouts", []plan.Act{plan.TimedOut}, nil},
+	{"retriable errors", []plan.Act{"move"}, nil},
+	{"broker crashes", []plan.Act{"kill-broker"}, nil},
+	{"expired record locks", []plan.Act{"expire-locks"}, nil},
 }
 
 // serviceFamilies completes "a database that" for the failures of a service.
 var serviceFamilies = []family{
-	{"is down", []plan.Act{"down", "down-long"}, ""},
-	{"returns an error", []plan.Act{plan.ServiceError, "unavailable", "throttled"}, ""},
+	{"is down", []plan.Act{"down", "down-long"}, nil},
+	{"returns an error", []plan.Act{plan.ServiceError, "unavailable", "throttled"}, nil},
 }
 
 // TriedInBrief returns a few words for each kind of failure that has happened in a run of the verdict. Other input follows,
@@ -83,7 +90,7 @@ func (r *Result) happened(families []family, api string) (all []string) {
 	for _, f := range families {
 		shows := func(one Run) bool {
 			fits := slices.Contains(f.acts, one.Failure.Act) && (api == "" || one.Failure.Step.API == api)
-			return fits && one.isEvidence() && one.Lacks == "" && !one.Beside && (f.needs == "" || slices.Contains(one.Changes, f.needs))
+			return fits && one.isEvidence() && one.Lacks == "" && !one.Beside && (f.needs == nil || f.needs(&one))
 		}
 		if slices.ContainsFunc(r.Tried, shows) {
 			all = append(all, f.words)

@@ -14,6 +14,7 @@ import (
 func hitBy(act plan.Act, api string) Run {
 	r := Run{Failure: plan.Failure{Act: act, Step: story.Step{API: api}}, Outcome: Kept}
 	r.Apply(&judge.Observation{Story: []story.Line{{Change: story.Killed}, {Change: story.Paused}, {Change: story.Interrupted}}})
+	r.Situations = map[string]judge.Situations{"receipts": judge.Rebalance}
 	return r
 }
 
@@ -81,6 +82,34 @@ func TestRowsOutOfOrderAreAGapOfARelay(t *testing.T) {
 		r.Learned.NoteRelay([]story.Line{{API: story.APIRequest, Word: "SELECT", Record: c.record}})
 		if own, _ := r.UncheckedInBrief(); strings.Contains(strings.Join(own, ";"), "commit out of order") != c.want {
 			t.Errorf("%+v: the gaps are %q", c, own)
+		}
+	}
+}
+
+// A client with one connection can keep a run from its situation in every attempt, so that does not make the verdict "so far".
+func TestARunThatBlockedItsSituationIsNamedAsAGap(t *testing.T) {
+	for _, c := range []struct {
+		act       plan.Act
+		situation judge.Situations
+		gap       string
+	}{
+		{"rebalance-amid-input", judge.Rebalance, "a rebalance during the work"},
+		{plan.KillOvertaken, judge.PassableWrite, "while those of later records succeed"},
+	} {
+		for _, occurred := range []bool{true, false} {
+			r := &Result{Tried: []Run{hitBy(c.act, "Produce")}, Planned: 1}
+			r.Tried[0].Traits, r.Tried[0].Situations["receipts"] = judge.Consumes|judge.OutOfOrder, 0
+			if occurred {
+				r.Tried[0].Situations["receipts"] = c.situation
+			}
+			r.Effects, r.Runs = Tally(oneReceipt, r.Tried)
+			r.LeaveOpen()
+			r.Qualify()
+			_, gaps := r.UncheckedInBrief()
+			isNamed, isListed := strings.Contains(strings.Join(gaps, ";"), c.gap), slices.Contains(r.TriedInBrief(), "rebalances")
+			if isNamed == occurred || isListed != (occurred && c.situation == judge.Rebalance) || len(r.Effects[0].Open) > 0 {
+				t.Errorf("%s, %t: %s, with the gaps %q, has tried %q", c.act, occurred, r.Effects[0].Verdict(), gaps, r.TriedInBrief())
+			}
 		}
 	}
 }
