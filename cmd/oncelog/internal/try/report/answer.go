@@ -88,7 +88,7 @@ func writeProofs(r *verdict.Result, w io.Writer) bool {
 				continue
 			}
 			fmt.Fprintf(w, "  run %-3d %s: %s\n", n, harm(run, e.Name), run.What)
-			writeDetails(run, w, run.Wrong(e.Name))
+			writeDetails(run, w, proofIn(run, e))
 			writeCauses(w, slices.Concat(e.CausesIn(n), whyStops(run)))
 			runs = append(runs, n)
 		}
@@ -100,6 +100,17 @@ func writeProofs(r *verdict.Result, w io.Writer) bool {
 		writeCommands(r, w, runs[0])
 	}
 	return len(runs) > 0
+}
+
+// proofIn returns what went wrong in the output e in run. It omits the steps if they can only be those of a harm for which the verdict
+// cites another run.
+func proofIn(run *verdict.Run, e *verdict.Effect) judge.Wrong {
+	wrong, causes := run.Wrong(e.Name), e.CausesIn(run.N)
+	isCitedOnce := (e.LostRun == run.N) != (e.DoubledRun == run.N) && e.DiffersRun != run.N && e.AbortedRun != run.N
+	if isCitedOnce && len(causes) > 0 {
+		wrong.Steps = nil
+	}
+	return wrong
 }
 
 func writeCommands(r *verdict.Result, w io.Writer, run int) {

@@ -152,3 +152,13 @@ func TestAStopIsPrintedOnceForAllOutputs(t *testing.T) {
 		}
 	}
 }
+
+func TestAProofHasOnlyTheStepsOfItsOwnHarm(t *testing.T) {
+	run := &verdict.Run{N: 2, Effects: []judge.Wrong{{Effect: "a", Steps: []string{"a duplicate without a cause"}}}}
+	for doubledRun, want := range map[int]int{2: 1, 3: 0} {
+		e := &verdict.Effect{Name: "a", LostRun: 2, DoubledRun: doubledRun, Causes: []judge.Cause{{Run: 2, Harm: judge.Lost}}}
+		if got := proofIn(run, e).Steps; len(got) != want {
+			t.Errorf("if the duplicate is that of run %d, the steps are %q", doubledRun, got)
+		}
+	}
+}
