@@ -38,11 +38,11 @@ type lane struct {
 	dropped uint64 // the newest number that was overwritten
 }
 
-// A block holds about 16 KiB.
+// A block holds about 24 kB.
 type block [40]Event
 
 // NewRing returns a ring that keeps the newest size events of the kinds that occur for every batch, and as many of the
-// other kinds. If size is not positive, it uses DefaultSize. Memory is allocated as events arrive, about 400 bytes for
+// other kinds. If size is not positive, it uses DefaultSize. Memory is allocated as events arrive, about 600 bytes for
 // each.
 func NewRing(size int) *Ring {
 	if size <= 0 {

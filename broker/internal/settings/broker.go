@@ -342,7 +342,7 @@ var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKe
 		bind: func(s *Broker) any { return &s.OffsetsSegmentBytes }, doc: "segment.bytes of __consumer_offsets."},
 	{name: "oncelog.events", typ: typeInt, def: "0", check: between(0, 1<<20), bind: func(s *Broker) any { return &s.EventsKept },
 		doc: "How many recent events the broker keeps for oncelog why and the console; 0 means none. It keeps the same number " +
-			"of frequent events, such as appends, separately. An event needs about 300 bytes."},
+			"of frequent events, such as appends, separately. An event needs about 600 bytes."},
 	{name: budget.Setting, typ: typeLong, def: "100663296", check: atLeast(1 << 20),
 		bind: func(s *Broker) any { return &s.ResponseMaxBytes },
 		doc:  "The memory that one response may take while the broker builds it. All responses together may take a quarter more."},
