@@ -135,15 +135,15 @@ var belowParts = []string{
 // commandPackages lists the packages below cmd/oncelog/internal that make up the command line, each with those of them
 // that it may import. Apart from them, only package program and the end-to-end tests may import one.
 var commandPackages = map[string][]string{
-	"cli":      {},
-	"admin":    {"cli"},
-	"logdump":  {"cli"},
-	"records":  {"cli"},
-	"scripts":  {"cli"},
-	"serve":    {"cli", "admin"},
-	"control":  {"cli", "serve"},
-	"check":    {"cli", "admin", "logdump", "serve"},
-	"failures": {"cli", "records"},
+	"cli":     {},
+	"admin":   {"cli"},
+	"logdump": {"cli"},
+	"records": {"cli"},
+	"scripts": {"cli"},
+	"serve":   {"cli", "admin"},
+	"control": {"cli", "serve"},
+	"check":   {"cli", "admin", "logdump", "serve"},
+	"trydemo": {"cli", "records"},
 }
 
 // belowVerdict lists the parts of oncelog try that a verdict is made from.

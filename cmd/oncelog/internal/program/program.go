@@ -7,7 +7,7 @@
 //	serve     serve, dev, console, proxy and health
 //	control   wait, clear, reset, clock, fault and monitor
 //	check     conformance, verify and bench
-//	failures  try and demo
+//	trydemo   try and demo
 //	scripts   Kafka's scripts and cub, for the container image
 package program
 
@@ -26,11 +26,11 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/check"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/control"
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/failures"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/logdump"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/scripts"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/trydemo"
 	"github.com/oncelog/oncelog/internal/manual"
 )
 
@@ -112,7 +112,7 @@ func RootCommand(a *cli.App) *cobra.Command {
 	}{
 		{"Begin here:", []*cobra.Command{
 			serve.DevCommand(a), control.FaultCommand(a), admin.WhyCommand(a),
-			failures.TryCommand(a), failures.DemoCommand(a), check.ConformanceCommand(a),
+			trydemo.TryCommand(a), trydemo.DemoCommand(a), check.ConformanceCommand(a),
 		}},
 		{"Test your program:", []*cobra.Command{
 			control.WaitCommand(a), records.SaveCommand(a), control.ClearCommand(a), control.ResetCommand(a), control.ClockCommand(a),

@@ -1,4 +1,4 @@
-// Package failures has the commands try and demo, which show what failures do to a program. The packages try and demo
+// Package trydemo has the commands try and demo, which show what failures do to a program. The packages try and demo
 // do the work.
 //
 //	try.go        oncelog try
@@ -7,4 +7,4 @@
 //	browser.go    opens a report in the browser
 //	demo.go       oncelog demo
 //	demo_narrator.go  prints the steps and results of a demo
-package failures
+package trydemo
