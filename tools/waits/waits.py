@@ -4,6 +4,8 @@ Java and librdkafka run in classic, KIP-848 and share groups, and kafka-python i
 classic group. Each kind of consumer has its own broker, and all kinds run in parallel,
 beside busy processes. Waits alternate between the command and HTTP.
 
+The script repeats each of two checks for many rounds:
+
 1. It starts a consumer with latest while the previous one is still closing, waits for
    the member, writes to both partitions, and waits for the group.
 2. It resets to a fixture of 1 to 8 records under one live consumer with earliest, and

@@ -16,8 +16,8 @@
 // delays of links and disks, and racks, in which readers and groups read from followers.
 //
 // The clients are idempotent and transactional producers, a pipeline, and classic, KIP-848 and share groups, the latter mostly with
-// a dead-letter topic. Others use compaction, DeleteRecords and retention. An administrator changes a setting, deletes groups and
-// restarts a static member. If no fault loses entries, the topics of one pipeline are deleted and recreated.
+// a dead-letter topic. Compaction, DeleteRecords and retention remove records. An administrator changes a setting, deletes groups
+// and restarts a static member. If no fault loses entries, the topics of one pipeline are deleted and recreated.
 //
 // These clients use franz-go, which waits for the response to its first batch. So every second plan also has producers with five
 // batches in flight from the first one on (pipeliner_test.go), with TV1, TV2 or no transactions. The run fails if a batch is stored
@@ -35,14 +35,15 @@
 // After the faults, a majority of the brokers must do without the others, which are killed, cut off in some way, or have a full
 // disk. In half of the plans, one broker of that majority has a slow disk or slow links meanwhile. Each partition that has a
 // majority of intact voters there must accept a write within progressTime, plus the time that guarantee 29 allows for the slowness,
-// or it is "stuck". Beside a slow broker, an offset commit may time out, but must then take effect.
+// or it is "stuck". A slow disk gets more time if it may have to copy a compacted log. Beside a slow broker, an offset commit may
+// time out, but must then take effect.
 //
 // In one plan of twenty, the slowness is a disk that takes 0.5 to 5 s for each write and each sync. The clients' links are as slow,
 // so that the replicas can keep up. In half of those plans, the broker is killed. After this or an earlier fault, it must start
-// again within startOperations of these delays, and the time for the partitions begins then.
+// again within startOperations times the disk's delay. The time limit of the partitions begins after that start.
 //
-// When all faults have ended, moves must finish, and no leader epoch may have fallen. From conclusiveSeeds seeds on, the test also
-// fails if a kind of fault never happened, no follower served a record, or no dead letter was written.
+// When all faults have ended, moves must finish, and no leader epoch may have fallen. A test of at least conclusiveSeeds seeds
+// also fails if a kind of fault never happened, no follower served a record, or no dead letter was written.
 //
 // Throughout the run, a request is a "late-response" if it takes one second longer than its own timeout or Kafka's setting for it
 // (responses_test.go). Exempt are the requests of a broker whose own disk is slow, and those that Kafka holds too.

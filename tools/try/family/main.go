@@ -8,7 +8,7 @@
 //	family [FLAG...] -record DIR [NAME...]  tries the programs of hazards.go, and stores their deciding runs
 //
 // The other lists have correct and faulty consumers that update or delete rows (updates.go), write to two topics in one request
-// (topics.go), commit by a timer (timers.go), or fail only with a backlog (backlog.go).
+// (topics.go), commit by a timer (timers.go), or fail only with a backlog or with pending offsets (backlog.go).
 //
 // The tries have no --quiet and no --match, and the command fails if a verdict differs from the truth. If the consumer has acks=1,
 // read_uncommitted or TV1, its verdict is right only with that condition beside it.
