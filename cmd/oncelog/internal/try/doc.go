@@ -1,6 +1,6 @@
 // Package try determines which delivery guarantee a program has. It runs the program against in-memory brokers, first
 // without failures and then with one failure per run, and compares what the program did with each input record.
-// docs/internals/decisions/0605-try.md explains the rules.
+// Decision 0605 in docs/internals/decisions/test-tools.md explains the principles.
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 //

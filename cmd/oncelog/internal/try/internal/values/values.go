@@ -4,7 +4,6 @@
 // a duplicate or a loss, order.go compares the order of a key's results, and replaced.go finds a loss behind a duplicate.
 // offsets.go finds the fields that contain an offset, and totals.go the totals that were carried over or started over.
 // initial.go compares rows with those that were there before the program started.
-// docs/internals/decisions/0605-try.md explains the rules.
 package values
 
 import (
