@@ -43,7 +43,7 @@ func TryCommand(a *cli.App) *cobra.Command {
 		Use:   "try [flags] -- PROGRAM [ARGUMENT...]",
 		Short: "Find out which delivery guarantee your own program has",
 		Long: `Run your own program while the broker, its database and the services that it calls fail on
-purpose, at each step that the program takes. The verdict is one of: no guarantee, at most
+purpose, at the program's writes and commits. The verdict is one of: no guarantee, at most
 once, at least once, effectively once; or that the program stops, or that a value differs.
 A loss or a duplicate comes with a run that shows it. A guarantee is not a proof: it covers
 only the failures that were tried, which the verdict lists.
