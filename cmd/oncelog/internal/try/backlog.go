@@ -46,7 +46,7 @@ func (s *session) runBacklog(ctx context.Context, dir string, n int, f plan.Fail
 		return withoutBaseline(dir, n, f, err)
 	}
 	r = b.runWithSituation(ctx, dir, n, f)
-	if r.Outcome != verdict.Broken { // Only a deviation needs a control run.
+	if r.Outcome != verdict.Broken { // Equal results are repeatable, so only a deviation needs a control run.
 		return r
 	}
 	if r.Unconfirmed = s.endedRuns != nil && !r.Unfinished && r.AddsNothingTo(s.endedRuns()); r.Unconfirmed {
@@ -113,6 +113,7 @@ func (s *session) judgeAgain(r *verdict.Run, e *judge.Observation, dir string) {
 }
 
 // learnBacklog returns a session for the input of f, which has performed its baseline run below dir. That session is never nil.
+// It measures how many records fit, because the first run cannot tell a slow program from one that waits for a timer.
 func (s *session) learnBacklog(ctx context.Context, dir string, f plan.Failure) (*session, error) {
 	small, first := &s.result.Learned, s.laterTrial(dir)
 	b := s.withRecords(cmp.Or(f.Records, plan.BacklogRecords))

@@ -33,6 +33,7 @@ type watched struct {
 
 // A badRun is the run in which the program receives two unreadable records, or a tombstone. All records are in one partition. The last
 // one is written late, to show whether the program continues.
+// The tombstone has a run of its own, because a program that stops at an unreadable record would never reach it.
 type badRun struct {
 	*trial
 	tombstone bool

@@ -91,6 +91,7 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 	case k.Arriving:
 		t.withheld = t.input[len(t.input)-len(t.input)*2/3:]
 	case k.Survived && atWork && t.learned.Stays, k.Second && atWork && f.Step.Service != "":
+		// After an error, a restart would otherwise repair what the next commit loses.
 		t.withheld = lastOfEachPartition(t.input, t.partitionOf, 4)
 	}
 	if t.learned.StartsAtEnd && f.Act != plan.KillNewGroup {

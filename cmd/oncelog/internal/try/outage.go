@@ -104,6 +104,7 @@ func (t *trial) interruptInOutage(ctx context.Context, p *program, in *injection
 
 // awaitOvertaking waits until p has committed an offset beyond the record whose request failed, and has ceased to
 // commit; or until it has had time for that, or has exited. It reports whether any commit came after that request.
+// The first such commit is not enough, because concurrent workers commit in any order.
 func (t *trial) awaitOvertaking(ctx context.Context, p *program) (committed bool, err error) {
 	limit := autoCommit + t.usualPause()
 	for began := time.Now(); ; {

@@ -182,6 +182,7 @@ func (r *rejector) noteWrite(l *story.Line) {
 }
 
 // hasRecovered reports whether no record of a failed write will be sent again.
+// If the program retries whole batches, that takes a commit, because its retry limit may count the failures of a batch.
 func (r *rejector) hasRecovered() bool {
 	needsCommit := r.commits && (r.prompt || r.repeats)
 	for key, unwritten := range r.failed {

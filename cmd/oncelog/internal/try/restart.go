@@ -16,6 +16,7 @@ import (
 
 // afterQuiet returns the end of the input that a restart after a quiet spell holds back. Its first record is one that has a result,
 // and it has a record for the next instance if that is possible. If only the first input record has a result, it returns nil.
+// A record without a result could not be duplicated. All later records are held back too, so the input keeps its order.
 func afterQuiet(input []*kgo.Record, hasResult map[int]bool) []*kgo.Record {
 	last := len(input) - 1
 	for i := last - 1; i > 0; i-- {
@@ -113,6 +114,7 @@ type markerDelay struct {
 }
 
 // delayMarkers starts a markerDelay. The caller must call its release.
+// The delay begins only at the EndTxn, or a program with empty transactions would be blocked before it gets its record.
 func (t *trial) delayMarkers(ctx context.Context) *markerDelay {
 	d := &markerDelay{traffic: t.cluster.traffic}
 	d.committed = d.traffic.watch(func(l *story.Line) bool {

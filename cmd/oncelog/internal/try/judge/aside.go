@@ -13,7 +13,8 @@ import (
 
 // excusePutAside moves record keys from Lost to Aside in all if the record is found in a topic that does not get it in
 // the run without failures, such as a dead-letter topic. The record does not count as a duplicate there, either. A
-// copy that the program has read and committed, as from a retry topic, excuses nothing.
+// copy that the program has read and committed, as from a retry topic, excuses nothing: no request shows whether the
+// program retried the record or only logged it.
 func (e *Observation) excusePutAside(all []Wrong) {
 	for _, topic := range slices.Sorted(maps.Keys(e.Copies)) {
 		waiting, consumed := e.partCopies(topic)

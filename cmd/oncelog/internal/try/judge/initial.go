@@ -26,6 +26,7 @@ func (y *Yield) LacksAny(want *Yield) bool {
 }
 
 // FindInitialUnstable sets y.InitialUnstable from first and second, the same output after two runs of --before.
+// Two runs of the program would not serve, because a random token may be its whole work.
 func (y *Yield) FindInitialUnstable(first, second *Yield, ignore []*regexp.Regexp) {
 	b := values.Baseline{Texts: y.Values, Initial: first.Values, Ignore: ignore}
 	y.InitialUnstable = b.FindInitialUnstable(second.Values)
@@ -70,6 +71,7 @@ func (y *Yield) OmitInitial(want *Yield, keys []string, ignore []*regexp.Regexp)
 
 // compareWithInitial adds to w the keys whose update or deletion is lost in got. It also corrects what the number of their
 // rows has suggested: a row too many is no duplicate if the program should have deleted it.
+// Rows are compared one by one, so a new row in an inbox table does not make up for the lost update of the same key.
 func (e *Observation) compareWithInitial(w *Wrong, b *values.Baseline, got values.Texts) {
 	if len(b.Initial) == 0 {
 		return

@@ -61,6 +61,7 @@ func (e *Observation) lettersOf(key string, letters []DeadLetter) (own []DeadLet
 
 // excuseDeadLetters moves record keys from Lost to Aside in all if their dead letters account for all results that are
 // missing. If a dead letter lacks the copy of its record, it notes that in Wrong.DeadLetter.
+// Such a letter excuses nothing, because it points to a record that retention will delete.
 func (e *Observation) excuseDeadLetters(all []Wrong) {
 	letters := LettersIn(e.Letters, e.Written)
 	if len(letters) == 0 {

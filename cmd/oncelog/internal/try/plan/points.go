@@ -10,6 +10,7 @@ import (
 //
 // A write is a Produce, a call, a database transaction, or a statement outside one. A transaction begins with its first
 // change and ends with its COMMIT. Any other write begins and ends in one step.
+// A failure anywhere inside a transaction rolls it back, so these two steps stand for all its others.
 type points uint
 
 const (

@@ -160,6 +160,7 @@ func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (al
 
 // mainStep returns the request to service at which time-consuming failures are injected: the first write that belongs to
 // a record, or else the first request that may write, or else the first one.
+// Only a pause between a check and its write shows that two instances can both pass the check.
 func (l *Learned) mainStep(service string) (main story.Step) {
 	if at := slices.IndexFunc(l.ServiceSteps, func(s ServiceStep) bool { return s.Service == service && s.Main }); at >= 0 {
 		return l.ServiceSteps[at].Step

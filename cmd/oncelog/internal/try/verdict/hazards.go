@@ -107,7 +107,7 @@ func (r *Result) UpdateHazards() {
 	}
 }
 
-// traits returns the traits that any run has shown.
+// traits returns the traits that any run has shown, because an error handler may have a producer of its own.
 func (r *Result) traits() (all judge.Traits) {
 	for i := range r.Tried {
 		all |= r.Tried[i].Traits

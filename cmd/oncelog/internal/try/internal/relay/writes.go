@@ -25,6 +25,7 @@ type messageFunc func(data []byte) (size int, replacement []byte)
 
 // A dialect follows one connection of a known protocol. To fail a write, it replaces the write by a request that the
 // server rejects, so the server's session and transaction are as after a real error.
+// The program gets a transient code, because it may rightly skip a record after a permanent one.
 type dialect interface {
 	request(data []byte) (size int, replacement []byte)
 	response(data []byte) (size int, replacement []byte)
