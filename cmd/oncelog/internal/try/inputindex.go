@@ -1,6 +1,8 @@
 package try
 
 import (
+	"slices"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
@@ -14,12 +16,12 @@ type position struct {
 // An inputIndex finds the input record of a written record while a run goes on.
 type inputIndex struct {
 	matcher *match.Matcher
-	read    map[string]position // where each input record was first delivered
+	read    map[string][]position // the records that were delivered, by key
 }
 
 func (t *trial) newInputIndex() (*inputIndex, error) {
 	matcher, err := t.inputMatcher()
-	return &inputIndex{matcher: matcher, read: map[string]position{}}, err
+	return &inputIndex{matcher: matcher, read: map[string][]position{}}, err
 }
 
 // keyOf returns the key of the input record that the name of a written record mentions, or else that name.
@@ -34,8 +36,8 @@ func (x *inputIndex) keyOf(name string) string {
 func (x *inputIndex) noteDelivery(l *story.Line) {
 	for _, p := range l.Parts {
 		for i, key := range p.Keys {
-			if _, known := x.read[key]; !known {
-				x.read[key] = position{story.At(p.Topic, p.Partition), p.Offset + int64(i)}
+			if at := (position{story.At(p.Topic, p.Partition), p.Offset + int64(i)}); !slices.Contains(x.read[key], at) {
+				x.read[key] = append(x.read[key], at)
 			}
 		}
 	}

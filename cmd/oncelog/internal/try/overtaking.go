@@ -15,7 +15,8 @@ import (
 // write before the record is written again.
 func (t *trial) rejectAndAwaitOvertaking(ctx context.Context, f plan.Failure) (came bool, err error) {
 	o := &overtaking{
-		traffic: t.cluster.traffic, faults: t.cluster.faults, topic: f.Step.Topic, unwritten: map[string]position{},
+		traffic: t.cluster.traffic, faults: t.cluster.faults, topic: f.Step.Topic, learned: t.learned, records: t.recordsByKey(),
+		copies: t.settings.Copies(), stored: map[string]int{}, storedAnywhere: map[string]int{},
 		overtaken: make(chan struct{}), committed: make(chan struct{}),
 	}
 	if o.inputs, err = t.newInputIndex(); err != nil {
@@ -63,23 +64,31 @@ func (t *trial) awaitPassingCommit(ctx context.Context, p *program, o *overtakin
 	}
 }
 
-// An overtaking follows the records of a rejected write. Once a later record of their partition is stored, it holds all further
-// writes, so that the outcome does not depend on a race between the retry and the commit. The mutex of traffic guards its state.
+// An overtaking follows the records of a rejected write. Once a later record of their partition has all its results, it holds all
+// further writes, so that the outcome does not depend on a race between the retry and the commit.
+//
+// A write names only the key of its record. So it counts the writes of each key, and compares that with the baseline run.
+// The mutex of traffic guards its state.
 type overtaking struct {
 	traffic *traffic
 	faults  *fault.Set
 	inputs  *inputIndex
+	learned *plan.Learned
 	topic   string
+	records map[string]int // of each key, in one input topic
+	copies  int            // input topics that have each record
 
-	overtaken chan struct{} // closed when a later record is stored
+	overtaken chan struct{} // closed when a later record has its results
 	committed chan struct{} // closed when the broker has accepted a commit that passes an unwritten record
 
-	rejected  bool
-	unwritten map[string]position // the records of the rejected write that were not sent again
-	commit    *story.Line         // that passes one of them
-	rules     []string            // that hold requests
-	stopped   bool
-	err       error
+	stored         map[string]int // the records in topic, by the key of their input
+	storedAnywhere map[string]int // the same for all topics
+	rejected       bool
+	unwritten      []string    // the keys in the rejected write that still lack a result
+	commit         *story.Line // that passes a record of one of them
+	rules          []string    // that hold requests
+	stopped        bool
+	err            error
 }
 
 // observe is a watch of traffic, which ends when the outcome is known. The proxy calls it before it forwards a message.
@@ -98,50 +107,70 @@ func (o *overtaking) observe(l *story.Line) (decided bool) {
 		o.inputs.noteDelivery(l)
 	case isRequest && isRejected(l):
 		o.rejected = true
-		o.eachRecord(l, func(key string, at position) { o.unwritten[key] = at })
-	case isRequest && l.Commits() && o.passes(l):
+		o.eachRecord(l, func(topic, key string) {
+			if topic == o.topic {
+				o.unwritten = append(o.unwritten, key)
+			}
+		})
+	case isRequest && l.Commits() && slices.ContainsFunc(o.unwritten, func(key string) bool { return o.passes(l, key) }):
 		o.commit = l
 		o.hold("Produce,OffsetCommit") // A commit of a lower offset would take it back.
 	case !isRequest && l.API == "Produce" && l.OK():
-		o.eachRecord(l, func(key string, _ position) { delete(o.unwritten, key) })
-		o.eachRecord(l, o.noteStored)
+		o.noteStored(l)
 	}
 	return o.rejected && len(o.unwritten) == 0
 }
 
-// eachRecord calls do with each input record whose result the request l writes to the topic.
-func (o *overtaking) eachRecord(l *story.Line, do func(key string, at position)) {
+// eachRecord calls do for each record of the Produce request l whose input record is known.
+func (o *overtaking) eachRecord(l *story.Line, do func(topic, key string)) {
 	for _, p := range l.Parts {
 		for _, name := range p.Names() {
-			key := o.inputs.keyOf(name)
-			if at, known := o.inputs.read[key]; known && p.Topic == o.topic {
-				do(key, at)
+			if key := o.inputs.keyOf(name); len(o.inputs.read[key]) > 0 {
+				do(p.Topic, key)
 			}
 		}
 	}
 }
 
-// noteStored starts to hold writes if the stored record is the first that has overtaken an unwritten one.
-func (o *overtaking) noteStored(_ string, stored position) {
-	for _, at := range o.unwritten {
-		if at.TopicPartition == stored.TopicPartition && at.offset < stored.offset && !isClosed(o.overtaken) {
+// noteStored counts the records of the write l, and starts to hold writes when the first record has overtaken an unwritten one.
+func (o *overtaking) noteStored(l *story.Line) {
+	o.eachRecord(l, func(topic, key string) {
+		if o.storedAnywhere[key]++; topic == o.topic {
+			o.stored[key]++
+		}
+	})
+	o.unwritten = slices.DeleteFunc(o.unwritten, func(key string) bool { return o.stored[key] >= max(o.learned.Count(o.topic, key), 1) })
+	o.eachRecord(l, func(_, key string) {
+		if !isClosed(o.overtaken) && o.hasOvertaken(key) {
 			close(o.overtaken)
 			o.hold("Produce")
 		}
-	}
+	})
 }
 
-// passes reports whether the commit l covers an unwritten record.
-func (o *overtaking) passes(l *story.Line) bool {
-	for _, at := range o.unwritten {
+// hasOvertaken reports whether a record with the key has made all its writes, and follows the records of an unwritten key.
+func (o *overtaking) hasOvertaken(key string) bool {
+	writes := max(o.learned.Written/max(o.learned.In*o.copies, 1), 1)
+	read := o.inputs.read[key]
+	done := min(o.storedAnywhere[key]/writes, len(read))
+	return done > 0 && slices.ContainsFunc(o.unwritten, func(other string) bool {
+		ahead, behind := read[done-1], o.inputs.read[other][len(o.inputs.read[other])-1]
+		return ahead.TopicPartition == behind.TopicPartition && ahead.offset > behind.offset
+	})
+}
+
+// passes reports whether the commit l covers records with the key that need more results than the topic has.
+func (o *overtaking) passes(l *story.Line, key string) bool {
+	covered := 0
+	for _, at := range o.inputs.read[key] {
 		covers := func(p story.Part) bool {
 			return story.At(p.Topic, p.Partition) == at.TopicPartition && p.Finishes(at.offset)
 		}
 		if slices.ContainsFunc(l.Parts, covers) {
-			return true
+			covered++
 		}
 	}
-	return false
+	return covered*o.learned.Count(o.topic, key)/max(o.records[key]*o.copies, 1) > o.stored[key]
 }
 
 // hold makes the further requests of the APIs wait.

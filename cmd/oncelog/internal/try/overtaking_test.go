@@ -18,19 +18,24 @@ import (
 )
 
 func init() {
-	programs["commits each"], programs["commits batch"] = retriesLast(true), retriesLast(false)
+	programs["commits each"], programs["commits batch"] = retriesLast(true, 1), retriesLast(false, 1)
+	programs["commits each of two writes"] = retriesLast(true, 2)
 	programs["marks cancelled"], programs["leaves cancelled"] = cancelsAtRebalance(true), cancelsAtRebalance(false)
 }
 
 // retriesLast returns a test program that repeats a failed write after the other orders of its poll, on the same connection.
-// It commits each order when its receipt is written, or else the whole poll.
-func retriesLast(commitsEach bool) func(context.Context) error {
+// It commits each order when its receipts are written, or else the whole poll.
+func retriesLast(commitsEach bool, receipts int) func(context.Context) error {
 	return func(ctx context.Context) error {
 		c, err := client(kgo.DisableAutoCommit())
 		for err == nil {
 			orders := c.PollFetches(ctx).Records()
 			for queue := slices.Clone(orders); len(queue) > 0; queue = queue[1:] {
-				if c.ProduceSync(ctx, receipt(queue[0])).FirstErr() != nil {
+				var failed error
+				for n := 0; n < receipts && failed == nil; n++ {
+					failed = c.ProduceSync(ctx, receipt(queue[0])).FirstErr()
+				}
+				if failed != nil {
 					queue = append(queue, queue[0])
 				} else if commitsEach {
 					err = errors.Join(err, c.CommitRecords(ctx, queue[0]))
@@ -84,6 +89,7 @@ func TestTheLastRunsOfThePlanFindTheirLoss(t *testing.T) {
 		tried   string
 	}{
 		{"commits each", plan.RejectOvertaken, "commit-past-unfinished", "rejected writes"},
+		{"commits each of two writes", plan.RejectOvertaken, "commit-past-unfinished", "rejected writes"},
 		{"commits batch", plan.RejectOvertaken, "", "rejected writes"},
 		{"marks cancelled", plan.RebalanceAtWrite, "skipped-in-rebalance", "rebalances"},
 		{"leaves cancelled", plan.RebalanceAtWrite, "", "rebalances"},
@@ -102,6 +108,17 @@ func TestTheLastRunsOfThePlanFindTheirLoss(t *testing.T) {
 				t.Errorf("again: %s (%v)", again.Result(), err)
 			}
 		})
+	}
+}
+
+func TestARecordIsOvertakenAlthoughItsKeyRepeats(t *testing.T) {
+	t.Parallel()
+	o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "commits each")}
+	for range 3 {
+		o.Input = append(o.Input, &kgo.Record{Key: []byte("account-1"), Value: []byte("1")})
+	}
+	if run := &tryOnlyWith(t, o, plan.RejectOvertaken).Tried[1]; !run.HasLoss() {
+		t.Errorf("%s: %s", run.What, run.Result())
 	}
 }
 

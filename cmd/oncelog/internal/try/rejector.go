@@ -187,8 +187,8 @@ func (r *rejector) hasRecovered() bool {
 	needsCommit := r.commits && (r.prompt || r.repeats)
 	for key, unwritten := range r.failed {
 		isCommitted := r.committed // for a record that names no input
-		if at, known := r.inputs.read[key]; known {
-			isCommitted = r.traffic.offsets.furthest(at.TopicPartition) > at.offset
+		if read := r.inputs.read[key]; len(read) > 0 {
+			isCommitted = r.traffic.offsets.furthest(read[0].TopicPartition) > read[0].offset
 		}
 		if !isCommitted && (unwritten || needsCommit) {
 			return false

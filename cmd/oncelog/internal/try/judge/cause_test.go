@@ -130,7 +130,19 @@ func TestCauses(t *testing.T) {
 			Observation{Story: script(commit(story.Line{}), script()[1])}, Wrong{Effect: "stdout", Doubled: []string{"a"}}, "",
 		},
 		"killed at a commit that passed it": {
-			Observation{Story: script(write(story.Line{Codes: rejection}), commit(story.Line{})), KilledAtOvertake: true}, lost, "commit-past-unfinished",
+			Observation{Story: script(write(story.Line{Codes: rejection}), writeOf("b", story.Line{}), commit(story.Line{})), KilledAtOvertake: true},
+			lost, "commit-past-unfinished",
+		},
+		"killed at its own commit": {
+			Observation{Story: script(write(story.Line{Codes: rejection}), commit(story.Line{})), KilledAtOvertake: true}, lost, "gives-up",
+		},
+		"written during a rebalance": {
+			Observation{Story: script(story.Line{API: "JoinGroup", Joins: true}, write(story.Line{}), script()[1], write(story.Line{}))},
+			doubled, "output-and-offset-apart",
+		},
+		"revoked before its commit": {
+			Observation{Story: script(write(story.Line{}), commitUpTo(0, story.Line{}), refetched, write(story.Line{Program: 2}))},
+			doubled, "output-and-offset-apart",
 		},
 		"committed and killed, but the write was first": {
 			Observation{Story: script(commit(story.Line{}), unanswered("a", story.Line{Act: fault.Drop, Hangs: true}))},

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,7 +64,7 @@ func (e *Observation) missedCommit(key string, attempts []*story.Line) bool {
 			interrupts := ends && isRepeated || l.Change == story.Paused || l.Commits() && l.Failed() && l.Ms > attempt.Ms
 			return l.Program == attempt.Program && interrupts && !e.isCommittedAt(key, l.Ms)
 		})
-		if keptFromCommit || isRepeated && e.rebalancedBeforeCommit(attempt, attempts[i+1]) {
+		if keptFromCommit || isRepeated && e.rebalancedBeforeCommit(key, attempt, attempts[i+1]) {
 			return true
 		}
 	}
@@ -79,14 +80,18 @@ func (e *Observation) isCommittedAt(key string, ms float64) bool {
 	})
 }
 
-// rebalancedBeforeCommit reports whether the partition was assigned anew between two attempts at a record, and the instance of the
-// first committed nothing in that time. If it did, it has left the record out, which is another mistake.
-func (e *Observation) rebalancedBeforeCommit(first, next *story.Line) bool {
-	isBetween := func(l *story.Line) bool {
-		return l.Program == first.Program && first.Ms < l.Ms && l.Ms < max(next.Ms, next.AnsweredMs)
+// rebalancedBeforeCommit reports whether the partition was assigned anew between two attempts at the record key, and the instance
+// of the first had not come to commit it. If it has committed that record, or only other partitions, it has another mistake.
+func (e *Observation) rebalancedBeforeCommit(key string, first, next *story.Line) bool {
+	follows := func(l, earlier *story.Line) bool {
+		return l.Program == first.Program && earlier.Ms < l.Ms && l.Ms < max(next.Ms, next.AnsweredMs)
 	}
-	reassigned := next.Program != first.Program || e.has(func(l *story.Line) bool { return isBetween(l) && l.Joins })
-	return reassigned && !e.has(func(l *story.Line) bool { return isBetween(l) && l.Commits() && e.applied(l) })
+	delivery := cmp.Or(e.last(func(l *story.Line) bool { return precedes(l, first) && l.Delivers(key) }), first)
+	reassigned := next.Program != first.Program || e.has(func(l *story.Line) bool { return follows(l, delivery) && l.Joins })
+	return reassigned && !e.has(func(l *story.Line) bool {
+		stopsBefore := func(r *kgo.Record) bool { return setsOffsetOf(l, r) && !covers(l, r) }
+		return follows(l, first) && l.Commits() && e.applied(l) && !slices.ContainsFunc(e.recordsOf(key), stopsBefore)
+	})
 }
 
 // resentAfterRejection reports whether the write first was acknowledged, another partition of its request was rejected,

@@ -83,9 +83,10 @@ func (x *exposure) letsLaterWritesPass() bool {
 	})
 }
 
-// atOvertake recognizes a record that a commit had passed when the program was killed for that.
+// atOvertake recognizes a record that the write and the commit of another had passed when the program was killed for that.
 func (l *loss) atOvertake() string {
-	if l.KilledAtOvertake && l.unfinished && !l.CommitsEarly {
+	overtook := l.beforeCommit(func(o *story.Line) bool { return o.API == "Produce" && o.OK() && slices.Contains(o.Topics(), l.effect) })
+	if l.KilledAtOvertake && l.unfinished && !l.CommitsEarly && overtook != nil {
 		return "commit-past-unfinished"
 	}
 	return ""

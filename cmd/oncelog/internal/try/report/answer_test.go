@@ -162,3 +162,17 @@ func TestAProofHasOnlyTheStepsOfItsOwnHarm(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStepsShowACommitThatGoesBack(t *testing.T) {
+	fetch := story.Line{Program: 1, API: "Fetch", Parts: []story.Part{{Topic: "orders", Offset: 1, Keys: []string{"a"}, Records: 1}}}
+	commit := func(group string, offset int64) story.Line {
+		return story.Line{Program: 1, API: "OffsetCommit", Group: group, AnsweredMs: 1, Parts: []story.Part{{Topic: "orders", Offset: offset}}}
+	}
+	for group, want := range map[string]bool{"same": true, "other": false} {
+		run := &verdict.Run{Effects: []judge.Wrong{{Effect: "receipts", Doubled: []string{"a"}}}}
+		AddSteps(run, []story.Line{fetch, commit("same", 2), commit(group, 1), fetch})
+		if steps := strings.Join(run.Effects[0].Steps, " "); strings.Contains(steps, "takes back the commit of a") != want {
+			t.Errorf("with a commit of the %s group: %s", group, steps)
+		}
+	}
+}

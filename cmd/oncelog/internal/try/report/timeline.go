@@ -39,6 +39,7 @@ type timeline struct {
 	ends      map[int]float64 // the time of each instance's last line
 	at        map[story.TopicPartition]int64
 	committed map[string]bool // topics whose record was committed
+	group     string          // of the last commit of the record
 	writes    int             // to the effect
 	queried   bool            // a database has responded to a request with the record, which may have been its work
 	open      []openTxn       // open transactions with a result of the record
@@ -339,15 +340,19 @@ func (t *timeline) produce(l *story.Line) (text string, wrong bool) {
 	return text, false
 }
 
-// commit describes the commit l if it covers the followed record and none has succeeded before, and otherwise returns
+// commit describes the commit l if it is the first that covers the followed record, or takes that back. Otherwise it returns
 // "". wrong reports that a lost record is committed before its work is done.
 func (t *timeline) commit(l *story.Line) (text string, wrong bool) {
 	for _, p := range l.Parts {
 		offset, read := t.at[story.At(p.Topic, p.Partition)]
+		if read && p.Offset <= offset && t.committed[p.Topic] && l.API == "OffsetCommit" && l.Group == t.group && l.OK() {
+			t.committed[p.Topic] = false
+			return fmt.Sprintf("commits a lower offset, which takes back the commit of %s", t.key), true
+		}
 		if !read || p.Offset <= offset || t.committed[p.Topic] {
 			continue
 		}
-		t.committed[p.Topic] = l.OK()
+		t.committed[p.Topic], t.group = l.OK(), l.Group
 		switch {
 		case l.API == "TxnOffsetCommit":
 			return fmt.Sprintf("adds the offset of %s to the transaction", t.key), false
