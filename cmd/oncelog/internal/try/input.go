@@ -90,7 +90,7 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 		t.withheld = lastOfEachPartition(t.input, t.partitionOf, backlogParts)
 	case k.Arriving:
 		t.withheld = t.input[len(t.input)-len(t.input)*2/3:]
-	case k.Survived && atWork && t.learned.Stays, k.Second && atWork && f.Step.Service != "":
+	case k.Survived && atWork && t.learned.Stays, k.Second && atWork && f.Step.Service != "", f.Act == plan.RebalanceAtWrite:
 		// After an error, a restart would otherwise repair what the next commit loses.
 		t.withheld = lastOfEachPartition(t.input, t.partitionOf, 4)
 	}

@@ -134,6 +134,9 @@ func (o *overtaking) eachRecord(l *story.Line, do func(topic, key string)) {
 
 // noteStored counts the records of the write l, and starts to hold writes when the first record has overtaken an unwritten one.
 func (o *overtaking) noteStored(l *story.Line) {
+	// A timer commits the offset of the handler that has finished last, so that must not be one of an earlier record.
+	usesTimer := o.learned.CommitsLate || !o.learned.CommitsLast
+	mayHold := !isClosed(o.overtaken) && !(usesTimer && o.hasEarlierWork())
 	o.eachRecord(l, func(topic, key string) {
 		if o.storedAnywhere[key]++; topic == o.topic {
 			o.stored[key]++
@@ -141,22 +144,51 @@ func (o *overtaking) noteStored(l *story.Line) {
 	})
 	o.unwritten = slices.DeleteFunc(o.unwritten, func(key string) bool { return o.stored[key] >= max(o.learned.Count(o.topic, key), 1) })
 	o.eachRecord(l, func(_, key string) {
-		if !isClosed(o.overtaken) && o.hasOvertaken(key) {
+		if mayHold && o.hasOvertaken(key) {
+			mayHold = false
 			close(o.overtaken)
 			o.hold("Produce")
 		}
 	})
 }
 
-// hasOvertaken reports whether a record with the key has made all its writes, and follows the records of an unwritten key.
-func (o *overtaking) hasOvertaken(key string) bool {
+// finished returns how many records with the key have made all their writes.
+func (o *overtaking) finished(key string) int {
 	writes := max(o.learned.Written/max(o.learned.In*o.copies, 1), 1)
-	read := o.inputs.read[key]
-	done := min(o.storedAnywhere[key]/writes, len(read))
-	return done > 0 && slices.ContainsFunc(o.unwritten, func(other string) bool {
-		ahead, behind := read[done-1], o.inputs.read[other][len(o.inputs.read[other])-1]
-		return ahead.TopicPartition == behind.TopicPartition && ahead.offset > behind.offset
-	})
+	return min(o.storedAnywhere[key]/writes, len(o.inputs.read[key]))
+}
+
+// unwrittenAround reports whether the partition of at has an unwritten record before it, and one after it. Of the records with an
+// unwritten key, it takes the last.
+func (o *overtaking) unwrittenAround(at position) (before, after bool) {
+	for _, key := range o.unwritten {
+		if last := o.inputs.read[key][len(o.inputs.read[key])-1]; last.TopicPartition == at.TopicPartition {
+			before, after = before || last.offset < at.offset, after || last.offset > at.offset
+		}
+	}
+	return before, after
+}
+
+// hasOvertaken reports whether a finished record with the key follows an unwritten one.
+func (o *overtaking) hasOvertaken(key string) (overtaken bool) {
+	if n := o.finished(key); n > 0 {
+		overtaken, _ = o.unwrittenAround(o.inputs.read[key][n-1])
+	}
+	return overtaken
+}
+
+// hasEarlierWork reports whether a record that precedes the unwritten ones of its partition has yet to make a write.
+func (o *overtaking) hasEarlierWork() bool {
+	for key, read := range o.inputs.read {
+		n := o.finished(key)
+		if n == len(read) || slices.Contains(o.unwritten, key) || o.learned.Count(o.topic, key) == 0 {
+			continue
+		}
+		if before, after := o.unwrittenAround(read[n]); after && !before {
+			return true
+		}
+	}
+	return false
 }
 
 // passes reports whether the commit l covers records with the key that need more results than the topic has.

@@ -57,7 +57,7 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	plan.QuietRestart:      (*trial).restartAfterQuiet,
 	"move":                 (*trial).rejectUntilLookup,
 	"rebalance":            (*trial).rebalance,
-	plan.RebalanceAtWrite:  (*trial).rebalance,
+	plan.RebalanceAtWrite:  (*trial).rebalanceAtWrite,
 	"rebalance-amid-input": (*trial).rebalanceAmidInput,
 	plan.Pause:             (*trial).pauseBriefly,
 	plan.LongPause:         (*trial).pauseForSession,

@@ -96,6 +96,14 @@ func (t *trial) rebalance(ctx context.Context, p *program, in *injection) error 
 	return in.release()
 }
 
+// rebalanceAtWrite is like rebalance, and first writes more input, because the held write may have all records that p has got.
+func (t *trial) rebalanceAtWrite(ctx context.Context, p *program, in *injection) error {
+	if err := t.feedWithheld(ctx, len(t.withheld)); err != nil {
+		return err
+	}
+	return t.rebalance(ctx, p, in)
+}
+
 // rebalanceAmidInput has a second instance join while input arrives. It holds the heartbeat by which the first instance
 // learns of the rebalance until that instance works on new records, so its transaction is open when it loses partitions.
 func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection) error {

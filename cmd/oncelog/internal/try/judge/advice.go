@@ -51,7 +51,7 @@ func (e *Observation) Explain(name string, run int) Cause {
 		advice += " A transaction needs idempotence. " + e.Explain("no-idempotence", run).Advice
 	case m.remedy == library.WaitForWork && e.commitsGoBack():
 		advice = commitInOrder
-	case name == "gives-up" && e.commitsGoBack():
+	case name == "gives-up" && e.commitsGoBack(), m.remedy == library.WaitForWork && e.overtakesHangingWrite():
 		advice = commitInOrder + " " + advice
 	case name == "gives-up" && e.inGroup() && !e.InShareGroup():
 		advice += libraryCommits

@@ -66,9 +66,7 @@ func (e *Observation) HitLastRecords() bool {
 	}
 	records := recordsIn(hit, e.uniqueRecords())
 	return len(records) > 0 && !slices.ContainsFunc(records, func(r *kgo.Record) bool {
-		return r.Offset == 0 || slices.ContainsFunc(e.Written, func(o *kgo.Record) bool {
-			return o.Topic == r.Topic && o.Partition == r.Partition && o.Offset > r.Offset
-		})
+		return r.Offset == 0 || slices.ContainsFunc(e.Written, func(o *kgo.Record) bool { return comesAfter(o, r) })
 	})
 }
 
@@ -81,6 +79,26 @@ func (x *exposure) letsLaterWritesPass() bool {
 	return !x.hit.Hangs || slices.ContainsFunc(x.writes, func(w *story.Line) bool {
 		return w.Program == x.hit.Program && w.Ms > x.hit.Ms && w.OK()
 	})
+}
+
+// overtakesHangingWrite reports whether the hit write hangs, and the same instance has meanwhile finished a write for a later
+// record of its partition.
+func (e *Observation) overtakesHangingWrite() bool {
+	hit, records := e.hit(), e.uniqueRecords()
+	if hit == nil || !hit.Hangs {
+		return false
+	}
+	follows := func(r *kgo.Record) bool {
+		return slices.ContainsFunc(recordsIn(hit, records), func(o *kgo.Record) bool { return comesAfter(r, o) })
+	}
+	return e.has(func(l *story.Line) bool {
+		return l.Program == hit.Program && l.OK() && slices.ContainsFunc(recordsIn(l, records), follows)
+	})
+}
+
+// comesAfter reports whether r has a higher offset than other, in the same partition.
+func comesAfter(r, other *kgo.Record) bool {
+	return r.Topic == other.Topic && r.Partition == other.Partition && r.Offset > other.Offset
 }
 
 // atOvertake recognizes a record that the write and the commit of another had passed when the program was killed for that.

@@ -64,11 +64,16 @@ func TestHandlersThatCommitInAnyOrderAreToldSo(t *testing.T) {
 	for _, name := range []string{"gives-up", "commit-during-work"} {
 		for i, e := range []*Observation{
 			observed("ab", second, first), observed("ab", first, second), observed("ab", second, script()[1], first),
+			observed("ab", writeOf("b", line{Act: fault.Drop, Hangs: true}), writeOf("a", line{}), second),
 		} {
 			if advice := e.Explain(name, 1).Advice; strings.Contains(advice, commitInOrder) != (i == 0) {
 				t.Errorf("%s, case %d: %s", name, i, advice)
 			}
 		}
+	}
+	overtaken := observed("ab", writeOf("a", line{Act: fault.Drop, Hangs: true}), writeOf("b", line{}), second)
+	if advice := overtaken.Explain("commit-during-work", 1).Advice; !strings.Contains(advice, commitInOrder) {
+		t.Errorf("after a write that was overtaken: %s", advice)
 	}
 }
 
@@ -82,6 +87,8 @@ func TestARebalanceCountsOnlyIfItMeetsTheWork(t *testing.T) {
 		begin + "commit 2start 2join heartbeat:held!REBALANCE_IN_PROGRESS fetch2 release":        true,
 		begin + "commit 2start 2join heartbeat:held!REBALANCE_IN_PROGRESS release fetch2 commit": false, // The fetch waited.
 		begin + "call 2start 2join" + hears:                                                      false, // Only the commit was left.
+		begin + "call:held 2start 2join release" + hears:                                         false, // The held write had all the work.
+		begin + "call:held 2start 2join" + hears + " release":                                    true,
 		begin + "2start 2join" + hears:                                                           true,
 		begin + "write:held 2start release":                                                      false,
 	} {

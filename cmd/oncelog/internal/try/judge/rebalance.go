@@ -10,7 +10,7 @@ import (
 )
 
 // joinsAmidWork reports whether the instance that began at start caused a rebalance amid the work of the first one. A held
-// commit or heartbeat does not ensure that, because the heartbeats or the fetches of a client can wait behind it.
+// request does not ensure that, because the heartbeats or the fetches of a client can wait behind it.
 func (x *exposure) joinsAmidWork(start *story.Line) bool {
 	join := x.first(func(l *story.Line) bool { return l.Program == start.Program && (l.Joins || l.HasRecords()) })
 	switch {
@@ -20,8 +20,8 @@ func (x *exposure) joinsAmidWork(start *story.Line) bool {
 		return x.has(func(l *story.Line) bool {
 			return (l.HasRecords() || l == x.hit) && l.Program == 1 && l.AnsweredMs > start.Ms
 		})
-	case x.hit.IsWork() && x.hit.ExpectsResponse() && x.waitsForHit(join.Ms):
-		return true
+	case x.hit.IsWork() && x.waitsForHit(join.Ms) && x.hit.ExpectsResponse() && x.hasRecordWithoutWork(join.Ms):
+		return true // If it learns of the rebalance only after that work, that is its own way.
 	}
 	ms, learned := x.learnsOfRebalance(join)
 	getsRecords := func(l *story.Line) bool {
@@ -51,10 +51,10 @@ func (x *exposure) learnsOfRebalance(join *story.Line) (ms float64, learned bool
 }
 
 // hasRecordWithoutWork reports whether, at the time ms, the first instance had got a record that it had neither committed nor
-// named in a write.
+// sent in a write.
 func (x *exposure) hasRecordWithoutWork(ms float64) bool {
 	writes := x.lines(func(l *story.Line) bool {
-		return l.Program == 1 && l.IsWork() && l.AnsweredMs > 0 && l.AnsweredMs <= ms
+		return l.Program == 1 && l.IsWork() && l.Ms <= ms
 	})
 	return slices.ContainsFunc(x.uncommittedAt(1, ms), func(r *kgo.Record) bool {
 		key := story.Identity(r.Key, r.Value)
