@@ -262,6 +262,7 @@ func (c *cluster) commandBrokers() (brokers string, err error) {
 
 // removeMembers removes the members of a dead instance from their groups, so that their partitions are reassigned
 // immediately. Unknown members are ignored.
+// Otherwise each restart would wait for the session timeout.
 func (c *cluster) removeMembers(ctx context.Context, members []member) error {
 	for _, m := range members {
 		leave := func() error { return clients.Leave(ctx, c.plain, m.group, m.id, m.static) }

@@ -36,6 +36,7 @@ const commitInOrder = "Commit only up to the first unfinished record of each par
 
 // Explain returns the Cause for a known programming mistake, such as "commit-before-work", found in the given run: its
 // description, and advice in the terms of the program's client library.
+// The advice omits a setting that the requests already show, or that does not work in that client.
 func (e *Observation) Explain(name string, run int) Cause {
 	m := cmp.Or(mistakes[name], serviceMistakes[name])
 	advice := cmp.Or(library.Library(e.Client).Advice(m.remedy, len(e.Outputs) > 0), m.advice)

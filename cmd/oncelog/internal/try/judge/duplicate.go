@@ -56,6 +56,7 @@ func (e *Observation) deliveriesOf(key string) []*story.Line {
 
 // missedCommit reports whether something came between an attempt at the record key and its commit. The attempts are its writes,
 // or its deliveries.
+// That is a crash, a pause, a failed commit, or a rebalance before the commit.
 func (e *Observation) missedCommit(key string, attempts []*story.Line) bool {
 	for i, attempt := range attempts {
 		isRepeated := i+1 < len(attempts)

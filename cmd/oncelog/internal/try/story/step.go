@@ -8,6 +8,7 @@ import (
 
 // A Step identifies a request at which a failure can be injected: the Nth request of its API with this topic and
 // transactional.id, or the Nth with this name at a service.
+// Except in a WriteStep, the execution of a prepared statement names no table, so it is found by its number.
 type Step struct {
 	API   string `json:"api"`
 	Topic string `json:"topic,omitempty"`
