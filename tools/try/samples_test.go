@@ -156,7 +156,7 @@ func (s *sample) try(t *testing.T, oncelog string, seed int) {
 		got = append(got, strings.TrimSpace(e.Guarantee+" "+e.Cause))
 	}
 	t.Logf("%s (%.0f s, %d runs, oncelog took %d MB%s)", strings.Join(got, ", "), took.Seconds(), len(r.Tried), peak>>20, load())
-	if !slices.EqualFunc(got, s.want, isWanted) {
+	if !slices.Equal(got, s.want) {
 		t.Errorf("%q, want %q", got, s.want)
 	}
 	for _, one := range r.Tried {
@@ -164,13 +164,6 @@ func (s *sample) try(t *testing.T, oncelog string, seed int) {
 			repeat(t, oncelog, dir, &one, r.concurrency())
 		}
 	}
-}
-
-// isWanted reports whether got has the guarantee of want, and one of its causes.
-func isWanted(got, want string) bool {
-	guarantee, cause, _ := strings.Cut(got, " ")
-	wantGuarantee, causes, _ := strings.Cut(want, " ")
-	return guarantee == wantGuarantee && slices.Contains(strings.Split(causes, "/"), cause)
 }
 
 // located returns the program's command with absolute paths, since the program starts in another directory.
