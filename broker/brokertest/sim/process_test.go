@@ -31,9 +31,12 @@ var resultFile = flag.String("result", "", "the file for the result of TestChild
 // hasOverlay reports whether the test was built with the overlay of ../internal/repeatable.
 func hasOverlay() bool { return strings.HasSuffix(runtime.Version(), " repeatable") }
 
-// memoryLimit is the size at which a repeatable run must collect garbage. Five brokers beside the slowest disk allocate more
-// than half of it. Any run fails if a quarter as much is still in use.
-const memoryLimit = 4 << 30
+// memoryLimit is the size at which a repeatable run must collect garbage. A full disk beside a start on the slowest disk can leave
+// partitions without a leader for minutes, and the replicas' status queries then allocate more than half of it.
+const memoryLimit = 8 << 30
+
+// liveLimit is how much memory any run may still use after a garbage collection.
+const liveLimit = 1 << 30
 
 // A child describes the process that runs one seed.
 type child struct {
@@ -56,7 +59,7 @@ func TestChildProcess(t *testing.T) {
 	if *resultFile == "" {
 		t.Skip("TestSimulation starts it")
 	}
-	limitHeap(memoryLimit / 4)
+	limitHeap(liveLimit)
 	cryptotest.SetGlobalRandom(t, *oneSeed)
 	o := &outcome{plan: planOf(*oneSeed), counts: counts{}}
 	o.run(t, os.Stderr)
