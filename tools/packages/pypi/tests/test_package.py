@@ -100,10 +100,8 @@ def test_a_fault_that_never_happens_fails_the_block():
 
 def test_a_killed_broker_returns_when_its_fault_ends(kafka):
     kafka.fault("kill node=1")
-    # The reason depends on how far the client has come in that time.
-    reasons = "time limit was reached|connection to the broker was lost|unable to dial"
-    with pytest.raises(RuntimeError, match=rf"(?s)({reasons}).*broker 1 +is still down"):
-        kafka.records("orders", timeout=0.2)
+    with pytest.raises(RuntimeError, match=r"(?s)cluster did not respond in time.*broker 1 +is still down"):
+        kafka.records("orders", timeout=2)  # a wait of about a second or less may only name its time limit
     kafka.end_faults()
     assert kafka.records("orders") == []
 
