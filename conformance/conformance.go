@@ -10,7 +10,7 @@
 package conformance
 
 // Each section has a list of its cases. Most ids name the list and its file: txn/zombie/3 is in txnZombieCases, in
-// txn_zombie.go. The areas crash, leader and compaction share the rules in state_*.go.
+// txn_zombie.go. The areas crash, leader and compaction share the rules in state_*.go. ids.txt names the file of each case.
 // The names of the other files start with engine_. These files run the cases:
 //
 //	engine_run.go         a whole run; engine_config.go has its settings
@@ -23,7 +23,7 @@ package conformance
 //	engine_disruption.go  makes the cases of those three areas; engine_state.go has the helpers of their rules
 //	engine_crash.go       runs cases across one crash; engine_restart.go causes it
 //	engine_target.go      restarts the broker if a case crashed it
-//	engine_report.go      results; engine_explain.go describes what a case tests
+//	engine_report.go      results; engine_text.go prints them, and engine_explain.go describes what a case tests
 //	engine_record.go      records a broker's responses; engine_oracle.go compares them with Kafka's
 //
 // These files provide the helpers that cases are written with:

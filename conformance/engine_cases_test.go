@@ -3,6 +3,7 @@ package conformance
 import (
 	"flag"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,7 +12,7 @@ import (
 
 var updateFlag = flag.Bool("update", false, "append new cases to ids.txt")
 
-// Each conformance case is complete and has a unique, well-formed id that ids.txt lists with the same title, and
+// Each conformance case is complete and has a unique, well-formed id that ids.txt lists with its file and title, and
 // destructive cases come last. ids.txt has one line for each id that was ever assigned; the id of a removed case stays
 // there, so that it cannot be reused.
 func TestIDsAreNeverReused(t *testing.T) {
@@ -21,7 +22,8 @@ func TestIDsAreNeverReused(t *testing.T) {
 	}
 	known := map[string]string{}
 	for line := range strings.Lines(string(raw)) {
-		id, title, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+		id, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+		_, title, _ := strings.Cut(rest, "\t")
 		if _, twice := known[id]; twice {
 			t.Errorf("ids.txt lists %s twice", id)
 		}
@@ -30,6 +32,7 @@ func TestIDsAreNeverReused(t *testing.T) {
 	shape := regexp.MustCompile(`^[a-z0-9]+/[a-z0-9]+/[1-9][0-9]*$`)
 	seen := map[string]bool{}
 	destructive := false
+	files := filesOfCases(t)
 	for _, c := range Cases() {
 		if !shape.MatchString(c.ID) {
 			t.Errorf("id %q is not area/section/n", c.ID)
@@ -47,12 +50,14 @@ func TestIDsAreNeverReused(t *testing.T) {
 		title, ok := known[c.ID]
 		switch {
 		case !ok && *updateFlag:
-			raw = append(raw, c.ID+"\t"+c.Title+"\n"...)
+			raw = append(raw, c.ID+"\t"+files[c.ID]+"\t"+c.Title+"\n"...)
 		case !ok:
 			t.Errorf("%s is not in ids.txt: go test ./conformance -args -update", c.ID)
 		case title != c.Title:
 			t.Errorf("%s has the title %q, ids.txt has %q: give a changed rule a new id; if only the wording changed, edit ids.txt",
 				c.ID, c.Title, title)
+		case sourceFile(c.ID) != "conformance/"+files[c.ID]:
+			t.Errorf("%s is in %q, but ids.txt names %s", c.ID, files[c.ID], sourceFile(c.ID))
 		}
 	}
 	if *updateFlag {
@@ -60,6 +65,38 @@ func TestIDsAreNeverReused(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// filesOfCases returns, by id, the file with the literal of the case, of its stateRule or of its ending.
+func filesOfCases(t *testing.T) map[string]string {
+	t.Helper()
+	names, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{}
+	field := regexp.MustCompile(`\b(ID|id|section): +"([a-z0-9/]+)"`)
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range field.FindAllStringSubmatch(string(source), -1) {
+			switch key, value := match[1], match[2]; key {
+			case "ID":
+				files[value] = name
+			case "id":
+				for _, area := range everyDisruption {
+					files[area+"/"+value] = name
+				}
+			case "section":
+				for _, c := range lifeCases(value) {
+					files[c.ID] = name
+				}
+			}
+		}
+	}
+	return files
 }
 
 func TestSelect(t *testing.T) {

@@ -139,7 +139,7 @@ func failureGroups(failed []Result, kind failureKind) (groups []failureGroup, ca
 			continue
 		}
 		key := c.groupKey()
-		area, _, _ := strings.Cut(one.ID, "/")
+		area := areaOf(one.ID)
 		i := slices.IndexFunc(groups, func(g failureGroup) bool {
 			// Different checks in different areas share an error code only by chance.
 			return g.key == key && (g.area == area || withoutNumbers(stableText(g.example.What)) == withoutNumbers(stableText(c.What)))
@@ -178,7 +178,7 @@ func countByArea(results []Result) string {
 	var areas []string
 	counts := map[string]int{}
 	for _, one := range results {
-		area, _, _ := strings.Cut(one.ID, "/")
+		area := areaOf(one.ID)
 		if counts[area] == 0 {
 			areas = append(areas, area)
 		}

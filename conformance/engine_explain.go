@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	_ "embed"
 	"fmt"
 	"io"
 	"strings"
@@ -66,8 +67,30 @@ func Explain(c Case) Explanation {
 	return e
 }
 
-// WriteText writes the explanation to w as text: the rule, its source, level and prerequisites, Kafka's recorded
-// responses, and the command that runs the case.
+// caseList has a line for each id that was ever assigned: the id, the file of the case and its title, separated by tabs.
+//
+//go:embed ids.txt
+var caseList string
+
+// sourceFile returns the path in the repository of the file that defines the case, or "" for an unknown id.
+func sourceFile(id string) string {
+	switch {
+	case strings.HasPrefix(id, "registry/level/"):
+		return "conformance/schemas/levels.go"
+	case isRegistryCase(id):
+		return "conformance/schemas/rules.go"
+	}
+	for line := range strings.Lines(caseList) {
+		if rest, ok := strings.CutPrefix(line, id+"\t"); ok {
+			file, _, _ := strings.Cut(rest, "\t")
+			return "conformance/" + file
+		}
+	}
+	return ""
+}
+
+// WriteText writes the explanation to w as text: the rule, its source, level and prerequisites, the file of the case,
+// Kafka's recorded responses, and the command that runs the case.
 func (e Explanation) WriteText(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s  %s\n", e.ID, e.Rule)
@@ -77,6 +100,9 @@ func (e Explanation) WriteText(w io.Writer) error {
 	}
 	if e.Destructive {
 		fmt.Fprintf(&b, "  careful     a weak broker does not survive it: it runs last, alone, and only with --destructive\n")
+	}
+	if file := sourceFile(e.ID); file != "" {
+		fmt.Fprintf(&b, "  code        %s\n", file)
 	}
 	fmt.Fprintf(&b, "  oracle      %s\n", oracleLine(e.Recorded))
 	if e.From != "" {

@@ -147,7 +147,10 @@ func TestExplainTellsWhatKafkaAnswers(t *testing.T) {
 	if err := Explain(cases[0]).WriteText(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"MUST", "recorded: kafka-", "> Produce v13", "< Error=OUT_OF_ORDER_SEQUENCE_NUMBER", "run -b HOST:PORT idempotence/window/3"} {
+	for _, want := range []string{
+		"MUST", "conformance/idempotence_window.go", "recorded: kafka-", "> Produce v13", "< Error=OUT_OF_ORDER_SEQUENCE_NUMBER",
+		"run -b HOST:PORT idempotence/window/3",
+	} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("the explanation lacks %q:\n%s", want, b.String())
 		}

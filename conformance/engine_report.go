@@ -143,14 +143,9 @@ func (r Report) ids(with func(Result) bool) (ids []string) {
 
 // Summary returns the last line of a run's output: the counts of each verdict, any flaky cases, and the duration.
 func (r Report) Summary() string {
-	line := fmt.Sprintf("%d passed · %d failed · %d expected failures · %d skipped (unsupported) · %d unexpected passes",
-		r.Count(Pass), r.Count(Fail), r.Count(ExpectedFail), r.Count(Skip)-r.NotRun(), r.Count(UnexpectedPass))
-	if n := r.NotRun(); n > 0 {
-		line += fmt.Sprintf(" · %d not run", n)
-	}
-	if n := r.Count(Note); n > 0 {
-		line += fmt.Sprintf(" · %d noted", n)
-	}
+	line := fmt.Sprintf("%d passed · %d failed", r.Count(Pass), r.Count(Fail)) + counted(r.Count(ExpectedFail), "expected failures")
+	line += fmt.Sprintf(" · %d skipped (unsupported)", r.Count(Skip)-r.NotRun())
+	line += counted(r.Count(UnexpectedPass), "unexpected passes") + counted(r.NotRun(), "not run") + counted(r.Count(Note), "noted")
 	if n := r.Count(Planned); n > 0 {
 		line = fmt.Sprintf("%d would run · %d skipped (unsupported)", n, r.Count(Skip))
 	}
@@ -167,15 +162,16 @@ func (r Report) Summary() string {
 	return line
 }
 
-// tail returns the end of a run's output: the causes of its failures, if any, what it left out, and the summary.
-func (r Report) tail() string {
-	if causes := r.Causes(); causes != "" {
-		return "\n" + causes + "\n" + r.LeftOut() + r.Summary() + "\n"
+// counted returns a count as a part of the summary, or "" if it is zero.
+func counted(n int, what string) string {
+	if n == 0 {
+		return ""
 	}
-	return r.LeftOut() + r.Summary() + "\n"
+	return fmt.Sprintf(" · %d %s", n, what)
 }
 
-// LeftOut returns a line for each disruption whose cases were all skipped, and one if no case of a crash was selected.
+// LeftOut returns a line for each disruption whose cases were all skipped, and one if a run of the whole suite has no
+// case of a crash.
 func (r Report) LeftOut() (lines string) {
 	if r.Target.Speaks == "" { // a schema registry
 		return ""
@@ -186,23 +182,27 @@ func (r Report) LeftOut() (lines string) {
 		switch {
 		case len(results) > 0 && !ran:
 			lines += fmt.Sprintf("left out: %s; %s\n", d.name, results[0].Reason)
-		case len(results) == 0 && d.area == crashArea:
+		case len(results) == 0 && d.area == crashArea && r.hasEveryOtherArea():
 			lines += "left out: a crash; to try one, select the area crash and pass --restart COMMAND\n"
 		}
 	}
 	return lines
 }
 
-// WriteText writes the whole report for a terminal.
-func (r Report) WriteText(w io.Writer) error {
-	var b strings.Builder
-	b.WriteString(r.head())
+// hasEveryOtherArea reports whether the results are from all areas but that of a crash. A report does not store the filter
+// of its run, and one of an earlier release lacks some cases, so the areas stand for the whole suite.
+func (r Report) hasEveryOtherArea() bool {
+	areas := map[string]bool{crashArea: true}
 	for _, one := range r.Results {
-		b.WriteString(one.Text(r.Target.Addresses))
+		areas[areaOf(one.ID)] = true
 	}
-	b.WriteString(r.tail())
-	_, err := io.WriteString(w, b.String())
-	return err
+	return !slices.ContainsFunc(Cases(), func(c Case) bool { return !areas[areaOf(c.ID)] })
+}
+
+// areaOf returns the first part of a case's id.
+func areaOf(id string) string {
+	area, _, _ := strings.Cut(id, "/")
+	return area
 }
 
 // WriteJSON writes the whole report as one JSON document.
@@ -217,51 +217,10 @@ func writeJSON(w io.Writer, value any) error {
 	return enc.Encode(value)
 }
 
-func (r Report) head() string {
-	target := fmt.Sprintf("speaks Kafka %s (from ApiVersions), brokers: %d, cluster id %s",
-		strings.TrimPrefix(r.Target.Speaks, "v"), r.Target.Brokers, r.Target.ClusterID)
-	if r.Target.Speaks == "" {
-		target = "the schema registry at " + strings.Join(r.Target.Addresses, ", ")
-	}
-	suite := fmt.Sprintf("%s, run %s", r.Suite, r.Run)
-	if r.Program != "" {
-		suite += ", by " + r.Program
-	}
-	return fmt.Sprintf("target  %s\nsuite   %s\n", target, suite)
-}
-
-// Text formats the result for a terminal. A case that passed takes one line; for one with failed checks, these follow,
-// and the command that reruns it against brokers.
-func (r Result) Text(brokers []string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%-28s %-72s %-5s %5.0fms\n", r.ID, r.Title, r.Label(), r.Seconds*1000)
-	if r.Reason != "" {
-		fmt.Fprintf(&b, "   reason      %s\n", r.Reason)
-	}
-	if r.Verdict == Pass || r.Verdict == Skip || r.Verdict == Planned {
-		return b.String()
-	}
-	fmt.Fprintf(&b, "   requirement %s; %s; %s\n", r.Requirement, r.Level, oracleLine(r.Oracle))
-	for _, c := range r.Checks {
-		if c.OK {
-			continue
-		}
-		fmt.Fprintf(&b, "   expected    %s: %s\n   actual      %s: %s\n", c.What, c.Want, c.What, c.Got)
-		if c.Kafka != "" {
-			fmt.Fprintf(&b, "   kafka       %s: %s\n", c.What, c.Kafka)
-		}
-	}
-	if r.Trace != "" {
-		fmt.Fprintf(&b, "   trace       %s (%s, %s)\n", r.Trace, WireFile, TimelineFile)
-	}
-	fmt.Fprintf(&b, "   rerun       %s\n", r.Rerun(brokers))
-	return b.String()
-}
-
 // Rerun returns the command line that runs only this case against brokers.
 func (r Result) Rerun(brokers []string) string {
 	flag := "-b"
-	if strings.HasPrefix(r.ID, "registry/") {
+	if isRegistryCase(r.ID) {
 		flag = "--registry-url"
 	}
 	command := "oncelog conformance run " + shell.Quote(flag, strings.Join(brokers, ","), r.ID)
@@ -273,6 +232,9 @@ func (r Result) Rerun(brokers []string) string {
 	}
 	return command
 }
+
+// isRegistryCase reports whether the id is that of a case of package schemas.
+func isRegistryCase(id string) bool { return areaOf(id) == "registry" }
 
 // plural formats n with the singular or plural of noun: "1 record", "3 records".
 func plural(n int, noun string) string {

@@ -67,13 +67,15 @@ func TestFailureTellsWhatWasExpected(t *testing.T) {
 	}})
 	r.Seconds = 0.018
 	want := strings.Join([]string{
-		"a/b/1                        rule                                                                     FAIL     18ms",
+		"",
+		"a/b/1                  FAIL << rule (18ms)",
 		"   requirement KIP-98; MUST; argued: no recording of Apache Kafka holds it",
 		"   expected    answer: OUT_OF_ORDER_SEQUENCE_NUMBER (45)",
 		"   actual      answer: INVALID_PRODUCER_EPOCH (47)",
 		"   expected    offset: 5",
 		"   actual      offset: 6",
 		"   rerun       oncelog conformance run -b h:1 a/b/1",
+		"",
 		"",
 	}, "\n")
 	if got := r.Text([]string{"h:1"}); got != want {
@@ -85,7 +87,7 @@ func TestReportSummaryAndJSON(t *testing.T) {
 	r := Report{Schema: SchemaVersion, Suite: Version, Seconds: 1.25, Results: []Result{
 		{ID: "a/b/1", Verdict: Pass}, {ID: "a/b/2", Verdict: Fail}, {ID: "a/b/3", Verdict: Skip}, {ID: "a/b/4", Verdict: Note},
 	}}
-	want := "1 passed · 1 failed · 0 expected failures · 1 skipped (unsupported) · 0 unexpected passes · 1 noted · 1.2 s"
+	want := "1 passed · 1 failed · 1 skipped (unsupported) · 1 noted · 1.2 s"
 	if got := r.Summary(); got != want {
 		t.Errorf("summary %q, want %q", got, want)
 	}

@@ -100,7 +100,7 @@ func TestStoppedRunReportsWhatItDidNotRun(t *testing.T) {
 	if got := report.Count(Skip); got != len(defaultCases()) || report.NotRun() != got {
 		t.Errorf("%d skipped and %d not run, want %d", got, report.NotRun(), len(defaultCases()))
 	}
-	if got, want := report.Summary(), fmt.Sprintf("0 skipped (unsupported) · 0 unexpected passes · %d not run · ", len(defaultCases())); !strings.Contains(got, want) {
+	if got, want := report.Summary(), fmt.Sprintf("0 skipped (unsupported) · %d not run · ", len(defaultCases())); !strings.Contains(got, want) {
 		t.Errorf("summary %q, want %q", got, want)
 	}
 }

@@ -2,6 +2,7 @@ package conformance
 
 import "fmt"
 
+// The other cases of txn/epoch come from the table in txn_life.go.
 var txnEpochCases = []Case{{
 	ID:          "txn/epoch/1",
 	Title:       "with transaction.version=2, a delayed Produce or EndTxn of the previous transaction is fenced",

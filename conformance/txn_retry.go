@@ -1,5 +1,6 @@
 package conformance
 
+// The other cases of txn/retry come from the table in txn_life.go.
 var txnRetryCases = []Case{{
 	ID:          "txn/retry/1",
 	Title:       "a retry of EndTxn v5 with the previous epoch gets the same response, or INVALID_TXN_STATE if it swaps commit and abort",

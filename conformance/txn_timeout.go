@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+// The other cases of txn/timeout come from the table in txn_life.go.
 var txnTimeoutCases = []Case{{
 	ID:          "txn/timeout/1",
 	Title:       "a transaction that exceeds transaction_timeout_ms is aborted, and its producer is fenced",

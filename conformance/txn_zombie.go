@@ -1,5 +1,6 @@
 package conformance
 
+// The other cases of txn/zombie come from the table in txn_life.go.
 var txnZombieCases = []Case{{
 	ID:          "txn/zombie/1",
 	Title:       "while InitProducerId aborts a transaction, the fenced producer's EndTxn cannot commit it",

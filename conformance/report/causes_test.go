@@ -49,6 +49,11 @@ func TestReportsNameWhatWasLeftOut(t *testing.T) {
 	r := conformance.Report{Target: conformance.Target{Speaks: "v4.4"}, Results: []conformance.Result{
 		{ID: "leader/txn/1", Verdict: conformance.Skip, Reason: "needs <3> brokers"},
 	}}
+	for _, c := range conformance.Cases() {
+		if !strings.HasPrefix(c.ID, "leader/") && !strings.HasPrefix(c.ID, "crash/") {
+			r.Results = append(r.Results, conformance.Result{ID: c.ID, Verdict: conformance.Pass})
+		}
+	}
 	for _, form := range []string{"html", "markdown"} {
 		var b strings.Builder
 		if err := Forms[form](&b, r); err != nil {

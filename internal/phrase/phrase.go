@@ -1,4 +1,5 @@
-// Package phrase formats the phrases that the messages of several packages share: a shortened list, and a name that does not exist.
+// Package phrase formats the phrases that the messages of several packages share: a shortened list, a name that does not exist,
+// and wrapped text.
 package phrase
 
 import (

@@ -44,7 +44,7 @@ const (
 )
 
 var (
-	failedCase    = regexp.MustCompile(`^(\w+/\w+/\d+) .* FAIL +\d+ms$`)
+	failedCase    = regexp.MustCompile(`^(\w+/\w+/\d+) +FAIL `)
 	errBrokerDied = errors.New(brokerDied)
 )
 

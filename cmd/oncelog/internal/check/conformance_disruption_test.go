@@ -222,7 +222,6 @@ func TestWhatWasNotObservedIsSkipped(t *testing.T) {
 	}{
 		{disruptedRun{}, "crash", "a crash; needs a command"},
 		{disruptedRun{}, "leader", "a change of the partition's leader; needs 3 brokers"},
-		{disruptedRun{}, "acl", "a crash; to try one, select the area crash and pass --restart"},
 		{disruptedRun{restart: crashing((*brokertest.Cluster).Wipe)}, "crash/offset", "a crash; needs a broker that stores its data"},
 		{disruptedRun{restart: crashing(), timeout: 5 * time.Second}, "crash/timeout", "a crash; needs a longer --timeout"},
 		{disruptedRun{restart: crashing(), properties: map[string]string{"auto.create.topics.enable": "false"}}, "crash/topic/1",

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // LineWidth is the default width of a terminal.
@@ -132,21 +134,10 @@ func reflow(text string) string {
 
 // WrapLines wraps text at spaces into lines of at most LineWidth. The first line starts with head; the others are
 // indented by its width, unless head is long.
-func WrapLines(head, text string) (lines []string) {
-	line, indent := head, strings.Repeat(" ", utf8.RuneCountInString(head))
+func WrapLines(head, text string) []string {
+	indent := strings.Repeat(" ", utf8.RuneCountInString(head))
 	if len(indent) > LineWidth/4 {
 		indent = ""
 	}
-	for i, word := range strings.Fields(text) {
-		switch {
-		case i == 0:
-			line += word
-		case utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > LineWidth:
-			lines = append(lines, line)
-			line = indent + word
-		default:
-			line += " " + word
-		}
-	}
-	return append(lines, line)
+	return phrase.Wrap(head, indent, text, LineWidth)
 }
