@@ -20,7 +20,7 @@ import (
 var ErrRemote = errors.New("target is not a loopback address")
 
 // ErrAccess indicates that a target closes connections that lack TLS or a login.
-var ErrAccess = errors.New("the broker closes the connection, as if it wants TLS or a login")
+var ErrAccess = errors.New("the broker closes the connection, as if it required TLS or a login")
 
 // versions is the supported version range of one API key.
 type versions struct{ min, max int16 }

@@ -38,7 +38,7 @@ func ReadFrame(r *bufio.Reader, maxBytes int32, buf []byte, grow Grow) ([]byte, 
 	}
 	size := int32(binary.BigEndian.Uint32(prefix))
 	if size < minFrame || size > maxBytes {
-		return nil, fmt.Errorf("frame of %d bytes, want %d to %d: %w", size, minFrame, maxBytes, ErrClose)
+		return nil, fmt.Errorf("frame of %d bytes; it must have %d to %d: %w", size, minFrame, maxBytes, ErrClose)
 	}
 	if _, err := r.Discard(lengthSize); err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func ParseRequest(frame []byte) (r Request, body []byte, err error) {
 		return r, nil, err
 	}
 	if r.Version < 0 || r.Version > request.MaxVersion() {
-		return r, rest, fmt.Errorf("%s v%d, want 0 to %d: %w", kmsg.NameForKey(r.Key), r.Version, request.MaxVersion(), ErrClose)
+		return r, rest, fmt.Errorf("%s v%d; the version must be from 0 to %d: %w", kmsg.NameForKey(r.Key), r.Version, request.MaxVersion(), ErrClose)
 	}
 	request.SetVersion(r.Version)
 	if request.IsFlexible() {

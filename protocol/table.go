@@ -45,7 +45,7 @@ func NewTable(apis ...API) (*Table, error) {
 	for i := range apis {
 		a := apis[i]
 		if a.key < 0 || a.min < 0 || a.min > a.max || a.max > a.newest {
-			return nil, fmt.Errorf("%s v%d-%d: want versions within 0-%d", a.Name(), a.min, a.max, a.newest)
+			return nil, fmt.Errorf("%s v%d-%d: the versions must be within 0-%d", a.Name(), a.min, a.max, a.newest)
 		}
 		if t.row(a.key) != nil {
 			return nil, fmt.Errorf("%s is in the table twice", a.Name())
@@ -188,7 +188,7 @@ func (t *Table) handle(ctx *requestContext, a *API, body, dst []byte) ([]byte, e
 	if decoded := int64(structures) + expanded; decoded > decodedFree {
 		defer t.decoded.Add(-decoded)
 		if all := t.decoded.Add(decoded); t.MaxDecoded > 0 && all > t.MaxDecoded {
-			return nil, fmt.Errorf("%s v%d takes %d bytes decoded, all requests %d, want at most %d: %w: %w",
+			return nil, fmt.Errorf("%s v%d takes %d bytes decoded, all requests %d; the limit is %d: %w: %w",
 				a.Name(), ctx.request.Version, decoded, all, t.MaxDecoded, kerr.PolicyViolation, ErrClose)
 		}
 	}

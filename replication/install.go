@@ -58,7 +58,7 @@ func (t *tasks) end() {
 // succeeds without reaching Raft, which would discard all later entries although a majority may rely on them.
 func (t *groupTransport) install(r *transport.Install) transport.Wait {
 	if len(r.State) > maxSnapshot {
-		return failedWait(fmt.Errorf("snapshot of %d bytes, want at most %d", len(r.State), maxSnapshot))
+		return failedWait(fmt.Errorf("snapshot of %d bytes; the limit is %d", len(r.State), maxSnapshot))
 	}
 	return func(ctx context.Context) (any, error) {
 		if !t.background.begin() {
@@ -156,7 +156,7 @@ func encodePiece(id PartitionID, p log.Piece) []byte {
 
 func decodePiece(b []byte) (id PartitionID, p log.Piece, err error) {
 	if len(b) != pieceSize {
-		return id, p, fmt.Errorf("question for a piece of %d bytes, want %d", len(b), pieceSize)
+		return id, p, fmt.Errorf("request for a piece has %d bytes instead of %d", len(b), pieceSize)
 	}
 	be := binary.BigEndian
 	id = PartitionID{TopicID: [16]byte(b), Partition: int32(be.Uint32(b[16:]))}

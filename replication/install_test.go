@@ -320,7 +320,7 @@ func TestSnapshotThatIsNone(t *testing.T) {
 			"cannot be read":                      strange,
 			"group cannot be read":                inside,
 			"checksum":                            damaged,
-			"want at most":                        large,
+			"the limit is":                        large,
 			"its content is of index":             installOf(snapshot, 1000, snapshot.Boundary.Term, g.raft.CurrentTerm()),
 		} {
 			before := p.Log().LastIndex()

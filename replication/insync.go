@@ -26,7 +26,7 @@ func (p *Partition) checkInSync(a Append) (need int, err error) {
 		need = max(need, min(int(a.MinInSync), len(p.replicas())))
 	}
 	if have := len(p.InSync()); p.Leadership().Ready && have < need {
-		return 0, fmt.Errorf("%d replicas are in sync, want %d: %w", have, need, kerr.NotEnoughReplicas)
+		return 0, fmt.Errorf("only %d of the %d required replicas are in sync: %w", have, need, kerr.NotEnoughReplicas)
 	}
 	if need <= len(voters)/2+1 {
 		return 0, nil

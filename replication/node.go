@@ -131,7 +131,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	c.Fsync = cmp.Or(c.Fsync, FsyncNever)
 	if !slices.Contains([]Fsync{FsyncNever, FsyncInterval, FsyncAlways}, c.Fsync) {
-		return c, fmt.Errorf("fsync policy %q, want never, interval or always", c.Fsync)
+		return c, fmt.Errorf("fsync policy must be never, interval or always, not %q", c.Fsync)
 	}
 	c.FsyncInterval = cmp.Or(max(c.FsyncInterval, 0), time.Second)
 	c.RetentionCheckInterval = cmp.Or(max(c.RetentionCheckInterval, 0), 5*time.Minute)

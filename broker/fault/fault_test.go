@@ -171,7 +171,8 @@ func TestAFileIsLinesOrJSON(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		"drop\nlose\n":                                "line 2: unknown fault",
-		`[{"act": "drop", "nth": [1]}]`:               "rule 1:",
+		`[{"act": "drop", "nth": [1]}]`:               `rule 1: "nth" must be a string or a number, not a list`,
+		`[{"act": "drop", "times": null}]`:            `"times" must be a string or a number, not null`,
 		`[{"act": "drop"}] drop`:                      "there is text after",
 		`[{"nth": 1}]`:                                "rule 1: unknown fault",
 		"drop\ndrop topic=M\xfcller":                  "line 2: the rule is not UTF-8",

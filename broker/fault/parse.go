@@ -164,6 +164,19 @@ func parseJSON(content []byte) ([]Rule, error) {
 	return rules, nil
 }
 
+// describeJSON describes a decoded JSON value that is neither a string nor a number.
+func describeJSON(value any) string {
+	switch value.(type) {
+	case nil:
+		return "null"
+	case []any:
+		return "a list"
+	case map[string]any:
+		return "an object"
+	}
+	return fmt.Sprint(value)
+}
+
 func parseObject(o map[string]any) (Rule, error) {
 	actName := ""
 	var pairs [][2]string
@@ -178,7 +191,7 @@ func parseObject(o map[string]any) (Rule, error) {
 		case json.Number:
 			pairs = append(pairs, [2]string{name, v.String()})
 		default:
-			return Rule{}, fmt.Errorf("%q must be a string or a number, not %v", shorten(name), value)
+			return Rule{}, fmt.Errorf("%q must be a string or a number, not %s", shorten(name), describeJSON(value))
 		}
 	}
 	act, err := actOf(actName)

@@ -299,7 +299,7 @@ func newAckedProducer(bootstrap []string, topic string, partition int32, acks, n
 func (p *ackedProducer) await(ctx context.Context, more int) error {
 	want := p.acked.Tally().Acked + more
 	if err := p.acked.Await(ctx, func(t verify.Tally) bool { return t.Acked >= want }); err != nil {
-		return fmt.Errorf("the producer with acks=%s got %d acknowledgements, want %d: %w", p.acks, p.acked.Tally().Acked, want, err)
+		return fmt.Errorf("the producer with acks=%s got only %d of %d acknowledgements: %w", p.acks, p.acked.Tally().Acked, want, err)
 	}
 	return nil
 }

@@ -120,7 +120,7 @@ func choose(names []string) ([]fault, error) {
 	for _, name := range names {
 		i := slices.IndexFunc(faults, func(f fault) bool { return f.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("no fault is called %q: want some of %v", name, Names())
+			return nil, fmt.Errorf("no fault is called %q; choose from %v", name, Names())
 		}
 		chosen = append(chosen, faults[i])
 	}
@@ -163,7 +163,8 @@ func (n *Nemesis) await(ctx context.Context, last bool) error {
 	})
 	if err != nil && ctx.Err() == nil {
 		now := n.recorder.Tally()
-		return fmt.Errorf("only %d acknowledged records and %d ended transactions in %v with all brokers well, want %d and %d; nothing acknowledged in %d partitions of producers and %d of pipelines",
+		return fmt.Errorf("only %d acknowledged records and %d ended transactions in %v with all brokers well; "+
+			"the minimums are %d and %d; nothing acknowledged in %d partitions of producers and %d of pipelines",
 			now.Acked-before.Acked, now.Ended-before.Ended, progress, RoundAcked, RoundEnded, now.Waiting, now.Piped)
 	}
 	return err

@@ -43,7 +43,7 @@ func balances(x *index) {
 		for _, name := range slices.Sorted(maps.Keys(books[reader])) {
 			accounts = append(accounts, fmt.Sprintf("%s %+d", name, books[reader][name]))
 		}
-		x.report(last[reader], "bank-imbalance", "%s adds up to %+d, want 0: %s", reader, total, strings.Join(accounts, ", "))
+		x.report(last[reader], "bank-imbalance", "%s adds up to %+d instead of 0: %s", reader, total, strings.Join(accounts, ", "))
 	}
 }
 

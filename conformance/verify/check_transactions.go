@@ -334,7 +334,8 @@ func hanging(x *index) {
 		x.compared[comparedTimeouts] += len(closed)
 		for _, p := range partitions(late) {
 			e := &x.history[late[p]]
-			x.report(late[p], "hung-txn", "%s has last stable offset %d, high watermark %d, %v after the last client left, want equal after %v",
+			x.report(late[p], "hung-txn",
+				"%s has last stable offset %d, high watermark %d, %v after the last client left; they must be equal after %v",
 				p, e.LastStable, e.HighWatermark, (e.At - left.At).Round(time.Millisecond), left.Within)
 		}
 		for _, p := range partitions(x.ends) {
@@ -351,7 +352,8 @@ func progress(x *index) {
 	for _, r := range recoveries(x.history) {
 		x.compared[comparedRecoveries]++
 		if e := &x.history[r.at]; r.took > e.Within {
-			x.report(r.at, "no-progress", "nothing was acknowledged for %v after everything was well again, want %v at most (acknowledged in the end: %v)",
+			x.report(r.at, "no-progress",
+				"nothing was acknowledged for %v after everything was well again; the limit is %v (acknowledged in the end: %v)",
 				r.took.Round(time.Millisecond), e.Within, r.acked)
 		}
 	}
@@ -365,7 +367,8 @@ func progress(x *index) {
 			within *= 2 // its group must first notice that members are gone
 		}
 		if within > 0 && r.took > within {
-			x.report(r.at, "no-progress", "nothing was acknowledged in %v for %v after everything was well again, want %v at most (acknowledged in the end: %v)",
+			x.report(r.at, "no-progress",
+				"nothing was acknowledged in %v for %v after everything was well again; the limit is %v (acknowledged in the end: %v)",
 				r.of, r.took.Round(time.Millisecond), within, r.acked)
 		}
 	}

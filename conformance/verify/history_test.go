@@ -101,7 +101,7 @@ func TestWrongEventsAreNamedByTheirLines(t *testing.T) {
 		`{"kind":"Ack","process":"a","topic":"t","value":"x"}`:           `line 3: kind "Ack" is not known`,
 		`{"process":"a","topic":"t","value":"x"}`:                        `line 3: the event has no kind`,
 		`{"kind":"ack","process":"a","topic":"t","ofset":1,"value":"x"}`: `line 3: field "ofset" is not known`,
-		`{"kind":"ack","offset":"7"}`:                                    `line 3: offset is text, want a number`,
+		`{"kind":"ack","offset":"7"}`:                                    `line 3: offset must be a number, not text`,
 		"{\"kind\":\"ack\",\"value\":\"\xe9\"}":                          `line 3: not UTF-8, save the file as UTF-8`,
 	} {
 		if h, err := ReadHistory(strings.NewReader("{\"kind\":\"round\"}\n\n" + line + "\n")); err == nil || err.Error() != want || h != nil {

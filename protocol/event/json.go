@@ -140,5 +140,5 @@ func KindOf(name string) (Kind, error) {
 	if i := slices.Index(kindNames[:], name); i > 0 {
 		return Kind(i), nil
 	}
-	return 0, fmt.Errorf("kind of event %q, want one of %q", name, kindNames[1:])
+	return 0, fmt.Errorf("%q is no kind of event; use one of %q", name, kindNames[1:])
 }

@@ -109,7 +109,7 @@ func TestAnEventIsReadAsItIsWritten(t *testing.T) {
 	if err := json.Unmarshal(b, &again); err != nil || again != e {
 		t.Errorf("%+v, %v", again, err)
 	}
-	if err := json.Unmarshal([]byte(`{"kind":"party"}`), &again); err == nil || !strings.Contains(err.Error(), "want one of") {
+	if err := json.Unmarshal([]byte(`{"kind":"party"}`), &again); err == nil || !strings.Contains(err.Error(), "use one of") {
 		t.Errorf("an unknown kind: %v", err)
 	}
 }

@@ -71,10 +71,10 @@ func Peek(b []byte) (Batch, error) {
 	}
 	batch := Batch(b)
 	if batch.Length() < HeaderSize-LogOverhead || batch.Length() > math.MaxInt32-LogOverhead {
-		return nil, fmt.Errorf("batch length %d, want at least %d: %w", batch.Length(), HeaderSize-LogOverhead, ErrCorrupt)
+		return nil, fmt.Errorf("batch length %d is less than %d: %w", batch.Length(), HeaderSize-LogOverhead, ErrCorrupt)
 	}
 	if batch.Magic() != magicV2 {
-		return nil, fmt.Errorf("batch magic %d, want %d: %w", batch.Magic(), magicV2, ErrCorrupt)
+		return nil, fmt.Errorf("batch magic is %d, but must be %d: %w", batch.Magic(), magicV2, ErrCorrupt)
 	}
 	if batch.Size() > len(b) {
 		return nil, ErrShort

@@ -116,7 +116,7 @@ func checkFraming(b []byte) (Batch, *Invalid) {
 	case size == 0:
 		return nil, invalid(kerr.InvalidRecord, "the record batch is cut short after %d bytes", len(b))
 	case b[magicAt] < magicV2:
-		return nil, invalid(kerr.InvalidRecord, "batch magic %d, want %d", b[magicAt], magicV2)
+		return nil, invalid(kerr.InvalidRecord, "batch magic is %d, but must be %d", b[magicAt], magicV2)
 	case size < HeaderSize:
 		return nil, invalid(kerr.CorruptMessage, "batch of %d bytes", size)
 	}
@@ -159,7 +159,7 @@ func (l *Limits) checkHeader(b Batch) error {
 	attributes := binary.BigEndian.Uint16(b[attributesAt:])
 	switch {
 	case b.BaseOffset() != 0:
-		return invalid(kerr.InvalidRecord, "base offset %d, want 0", b.BaseOffset())
+		return invalid(kerr.InvalidRecord, "base offset is %d, but must be 0", b.BaseOffset())
 	case l.MaxBytes > 0 && len(b) > l.MaxBytes:
 		return invalid(kerr.MessageTooLarge, "batch of %d bytes, limit %d", len(b), l.MaxBytes)
 	case b.CRC() != b.Checksum():
@@ -319,9 +319,9 @@ func (l *Limits) outOfTime(timestamp int64) string {
 	case (timestamp-l.Now)/1000 != int64(apart/time.Second):
 		return fmt.Sprintf("timestamp %d is out of range: expected milliseconds since 1970", timestamp)
 	case apart > 0:
-		return fmt.Sprintf("timestamp %d is %v ahead of the broker's clock, want %v at most", timestamp, apart, l.TimestampAfter)
+		return fmt.Sprintf("timestamp %d is %v ahead of the broker's clock; the limit is %v", timestamp, apart, l.TimestampAfter)
 	default:
-		return fmt.Sprintf("timestamp %d is %v behind the broker's clock, want %v at most", timestamp, -apart, l.TimestampBefore)
+		return fmt.Sprintf("timestamp %d is %v behind the broker's clock; the limit is %v", timestamp, -apart, l.TimestampBefore)
 	}
 }
 

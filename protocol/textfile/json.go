@@ -15,7 +15,7 @@ import (
 )
 
 // DecodeObject decodes the JSON object on one line into v, which must point to a struct. The line must contain exactly
-// one object, and every field must be known. Errors are in plain words, such as "offset is text, want a number".
+// one object, and every field must be known. Errors are in plain words, such as "offset must be a number, not text".
 func DecodeObject(line []byte, v any) error {
 	line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\uFEFF"))) // each of several concatenated files may have a byte-order mark
 	if bytes.IndexByte(line, 0) >= 0 {
@@ -122,9 +122,9 @@ func explain(err error) error {
 	var moment *time.ParseError
 	switch {
 	case errors.As(err, &mismatch) && mismatch.Field == "":
-		return fmt.Errorf("the JSON is %s, want %s", given(mismatch.Value), wanted(mismatch))
+		return fmt.Errorf("the JSON must be %s, not %s", wanted(mismatch), given(mismatch.Value))
 	case errors.As(err, &mismatch):
-		return fmt.Errorf("%s is %s, want %s", mismatch.Field, given(mismatch.Value), wanted(mismatch))
+		return fmt.Errorf("%s must be %s, not %s", mismatch.Field, wanted(mismatch), given(mismatch.Value))
 	case errors.As(err, &syntax):
 		return fmt.Errorf("not JSON: %w", err)
 	case errors.As(err, &moment):

@@ -88,7 +88,7 @@ func (m *Metadata) awaitGone(ctx context.Context, id int32) {
 // updated, and there is no command if that is unchanged.
 func decideRegister(img *Image, b Broker) ([]command, error) {
 	if b.ID < 0 {
-		return nil, fmt.Errorf("broker %d, want 0 or more: %w", b.ID, kerr.InvalidRequest)
+		return nil, fmt.Errorf("broker id must be 0 or more, not %d: %w", b.ID, kerr.InvalidRequest)
 	}
 	if have, ok := img.Broker(b.ID); ok && b.Joining {
 		if have.Address == b.Address {

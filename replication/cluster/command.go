@@ -130,7 +130,7 @@ func (c command) check() error {
 		}
 	}
 	if set != 1 {
-		return fmt.Errorf("%d commands in one record, want 1: %w", set, errCommand)
+		return fmt.Errorf("a record has %d commands instead of one: %w", set, errCommand)
 	}
 	switch {
 	case c.Found != nil && c.Found.ClusterID == "":

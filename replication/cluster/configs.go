@@ -111,7 +111,7 @@ func checkResource(img *Image, r Resource) error {
 		}
 		id, err := strconv.ParseInt(r.Name, 10, 32)
 		if err != nil {
-			return fmt.Errorf("broker %q, want a number or nothing: %w", r.Name, kerr.InvalidRequest)
+			return fmt.Errorf("broker name must be a number or empty, not %q: %w", r.Name, kerr.InvalidRequest)
 		}
 		if _, ok := img.Broker(int32(id)); !ok {
 			return fmt.Errorf("broker %d is not registered: %w", id, kerr.InvalidRequest)

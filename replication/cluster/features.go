@@ -47,7 +47,8 @@ func checkFeature(name string, level int16) error {
 		return fmt.Errorf("feature %q is not supported: %w", name, kerr.InvalidUpdateVersion)
 	}
 	if level < supported.Min || level > supported.Max {
-		return fmt.Errorf("level %d of feature %s, want %d to %d: %w", level, name, supported.Min, supported.Max, kerr.InvalidUpdateVersion)
+		return fmt.Errorf("feature %s must have a level from %d to %d, not %d: %w",
+			name, supported.Min, supported.Max, level, kerr.InvalidUpdateVersion)
 	}
 	return nil
 }

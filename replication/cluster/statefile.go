@@ -130,7 +130,7 @@ func checkSeal(path string) error {
 		return err
 	}
 	if !bytes.Equal(sum, sealed) {
-		return fmt.Errorf("checksum %q, want %q: %w", sum, sealed, errTornState)
+		return fmt.Errorf("checksum %q instead of %q: %w", sum, sealed, errTornState)
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func readState(db *bolt.DB) (img *Image, err error) {
 			digest += sum
 		}
 		if digest != h.Digest {
-			return fmt.Errorf("digest %x, want %x: %w", digest, h.Digest, errTornState)
+			return fmt.Errorf("digest %x instead of %x: %w", digest, h.Digest, errTornState)
 		}
 		img.Offset = h.Offset
 		img.ClusterID = h.ClusterID

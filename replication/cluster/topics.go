@@ -141,10 +141,11 @@ func decidePartitions(img *Image, spec TopicSpec, in decisionInput) ([]Partition
 	}
 	switch {
 	case spec.ReplicationFactor <= 0:
-		return nil, fmt.Errorf("replication factor %d, want more than 0, or -1 for the default: %w",
+		return nil, fmt.Errorf("replication factor must be more than 0, or -1 for the default; it is %d: %w",
 			spec.ReplicationFactor, kerr.InvalidReplicationFactor)
 	case spec.Partitions <= 0:
-		return nil, fmt.Errorf("%d partitions, want more than 0, or -1 for the default: %w", spec.Partitions, kerr.InvalidPartitions)
+		return nil, fmt.Errorf("the number of partitions must be more than 0, or -1 for the default; it is %d: %w",
+			spec.Partitions, kerr.InvalidPartitions)
 	}
 	return place(img, 0, int(spec.Partitions), int(spec.ReplicationFactor), in)
 }

@@ -177,12 +177,12 @@ func (m *Mesh) dispatch(ctx context.Context, from int32, c *conn, h header, body
 		wait = func(context.Context) ([]byte, error) { return nil, nil }
 	case kindHeartbeats:
 		if len(body)%heartbeatSize != 0 {
-			return fmt.Errorf("transport: heartbeats of %d bytes, want a multiple of %d", len(body), heartbeatSize)
+			return fmt.Errorf("transport: heartbeats of %d bytes; the size must be a multiple of %d", len(body), heartbeatSize)
 		}
 		wait = m.handleHeartbeats(from, body)
 	case kindCall:
 		if len(body) < 4 {
-			return fmt.Errorf("transport: call of %d bytes, want at least 4", len(body))
+			return fmt.Errorf("transport: call of %d bytes; it must have at least 4", len(body))
 		}
 		wait = func(ctx context.Context) ([]byte, error) { return m.call(ctx, from, body) }
 	default:

@@ -174,7 +174,7 @@ func (c *conn) read() (header, body, error) {
 	}
 	size := int64(binary.BigEndian.Uint32(fixed[:])) - (headerSize - 4)
 	if size < 0 || size > int64(c.limit()) {
-		return header{}, body{}, fmt.Errorf("frame with a body of %d bytes on the %v connection, want 0 to %d", size, c.class, c.limit())
+		return header{}, body{}, fmt.Errorf("frame with a body of %d bytes on the %v connection; it must have 0 to %d", size, c.class, c.limit())
 	}
 	h := header{size: int(size), kind: kind(fixed[4]), id: binary.BigEndian.Uint64(fixed[5:]), group: groupOf(fixed[13:])}
 	b := body{bodies.Get().(*[]byte)}

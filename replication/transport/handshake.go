@@ -103,7 +103,7 @@ func readHello(r *bufio.Reader) (h hello, err error) {
 	}
 	h.version = fixed[len(magic)]
 	if string(fixed[:len(magic)]) != magic || h.version < openVersion || h.version > secondVersion {
-		return h, fmt.Errorf("connection begins with %q, want a node's %q: is this a Kafka client? It belongs on the client listener",
+		return h, fmt.Errorf("connection begins with %q instead of a node's %q: is this a Kafka client? It belongs on the client listener",
 			fixed[:len(magic)+1], magic)
 	}
 	rest := fixed[len(magic)+1:]
@@ -112,7 +112,7 @@ func readHello(r *bufio.Reader) (h hello, err error) {
 	h.to = int32(binary.BigEndian.Uint32(rest[5:]))
 	copy(h.incarnation[:], rest[9:])
 	if h.class > singleCall {
-		return h, fmt.Errorf("connection class %d, want at most %d", h.class, singleCall)
+		return h, fmt.Errorf("connection class %d is unknown; the highest is %d", h.class, singleCall)
 	}
 	if h.cluster, err = readText(r); err != nil {
 		return h, err

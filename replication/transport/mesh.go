@@ -143,7 +143,7 @@ func Open(cfg Config) (*Mesh, error) {
 	cfg.DeadAfter = cmp.Or(max(cfg.DeadAfter, 0), time.Second)
 	cfg.BeatInterval = cmp.Or(max(cfg.BeatInterval, 0), 200*time.Millisecond)
 	if cfg.PingInterval >= cfg.DeadAfter {
-		return nil, fmt.Errorf("transport: a ping every %v and dead after %v: want several pings before a node is dead",
+		return nil, fmt.Errorf("transport: a ping every %v and dead after %v: a node must miss several pings before it is dead",
 			cfg.PingInterval, cfg.DeadAfter)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

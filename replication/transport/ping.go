@@ -97,7 +97,7 @@ func (m *Mesh) encodeReachability() []byte {
 // stores that report. It calls Config.Changed if the report changed.
 func (m *Mesh) receivePing(from int32, body []byte) error {
 	if len(body)%reachabilitySize != 0 {
-		return fmt.Errorf("transport: view of %d bytes, want a multiple of %d", len(body), reachabilitySize)
+		return fmt.Errorf("transport: view of %d bytes; the size must be a multiple of %d", len(body), reachabilitySize)
 	}
 	views := make(map[int32]bool, len(body)/reachabilitySize)
 	for ; len(body) > 0; body = body[reachabilitySize:] {

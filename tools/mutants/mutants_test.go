@@ -9,8 +9,6 @@ import (
 	"slices"
 	"testing"
 	"testing/fstest"
-
-	"github.com/oncelog/oncelog/conformance"
 )
 
 const sample = `package main
@@ -91,7 +89,7 @@ func TestBrokenRunGivesNoVerdict(t *testing.T) {
 		t.Errorf("a suite that could not run gives the verdict %s", got)
 	}
 	j.run = func(stage, string) (string, error) {
-		return firstFailure(exec.Command("echo", conformance.Result{ID: "a/b/1", Title: "a rule", Verdict: conformance.Fail}.Text(nil)))
+		return firstFailure(exec.Command("echo", "a/b/1                  FAIL << a rule (3ms)"))
 	}
 	if _, err := j.reach(stages[0], 1); err == nil {
 		t.Error("a failure without a mutant is no error")

@@ -120,7 +120,7 @@ func TestExceedingTheDecodedBudgetIsAWarning(t *testing.T) {
 		testutil.Send(t, testutil.Dial(t, network), 1, r)
 		synctest.Wait()
 		stop(t, s)
-		if !strings.Contains(lines.String(), "want at most 100000") {
+		if !strings.Contains(lines.String(), "the limit is 100000") {
 			t.Errorf("no warning names the limit: %s", &lines)
 		}
 	})

@@ -35,7 +35,7 @@ func TestClientsLearnHowToConnect(t *testing.T) {
 	}{
 		"plaintext to TLS": {secure, "", "the broker uses TLS", "the client does not use TLS"},
 		"unknown CA":       {secure, " --tls", "--tls-ca FILE", "the client does not accept the certificate"},
-		"no login":         {secure, ca, "want a login", "without logging in"},
+		"no login":         {secure, ca, "require a login", "without logging in"},
 		"wrong password":   {secure, guess + "PLAIN", "check the user and the password", "the password is wrong"},
 		"wrong SCRAM":      {secure, guess + "SCRAM-SHA-256", "check the user and the password", "the password is wrong"},
 		"no certificate":   {shows, " --tls-insecure", "--tls-cert FILE", "didn't provide a certificate"},

@@ -42,7 +42,7 @@ func accessHint(err error) string {
 	case errors.As(err, &unknown):
 		return "name the certificate of the broker's CA: --tls-ca FILE, or ssl.truststore.location in the file of --command-config" + skipCheck
 	case strings.Contains(text, "remote error: tls: certificate required"):
-		return "the broker wants a certificate of the client: add --tls-cert FILE and --tls-key FILE, or ssl.keystore.location in the file of --command-config"
+		return "the broker requires a certificate of the client: add --tls-cert FILE and --tls-key FILE, or ssl.keystore.location in the file of --command-config"
 	case strings.Contains(text, "remote error: tls") && strings.Contains(text, "certificate"):
 		return "the broker does not accept the certificate of --tls-cert or ssl.keystore.location; the broker's log says what is wrong"
 	case strings.Contains(text, "tls alert record"), errors.As(err, &ended) && strings.Contains(text, "is TLS missing"):
@@ -50,7 +50,7 @@ func accessHint(err error) string {
 	case errors.As(err, &ended) && strings.Contains(text, "is TLS misconfigured"):
 		return "the broker does not seem to use TLS: connect without --tls, or with security.protocol=PLAINTEXT or SASL_PLAINTEXT"
 	case errors.As(err, &ended) && strings.Contains(text, "is SASL missing"):
-		return "the broker seems to want a login: add --sasl-mechanism, --sasl-user and --sasl-password-file, or --command-config with the properties of a client that can connect"
+		return "the broker seems to require a login: add --sasl-mechanism, --sasl-user and --sasl-password-file, or --command-config with the properties of a client that can connect"
 	case errors.Is(err, kerr.IllegalSaslState):
 		return "the broker has no logins: connect without --sasl-mechanism, or with security.protocol=PLAINTEXT or SSL"
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
