@@ -6,15 +6,18 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/oncelog/oncelog/internal/manual"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 type object = map[string]any
@@ -57,7 +60,9 @@ func describe(t *testing.T) []byte {
 			one["parameters"] = parameters
 		}
 		if o.body != nil {
+			s.inRequest = true
 			one["requestBody"] = s.content("", o.body)
+			s.inRequest = false
 		}
 		if paths[path] == nil {
 			paths[path] = object{}
@@ -99,11 +104,24 @@ func readDescriptions(t *testing.T) map[string]string {
 	return descriptions
 }
 
+// computedEventFields describes what Event.MarshalJSON adds to the fields of the struct.
+var computedEventFields = object{
+	"at":      object{"type": "string", "format": "date-time"},
+	"kind":    object{"type": "string"},
+	"took_us": object{"type": "integer", "description": "the duration in microseconds"},
+	"text":    object{"type": "string", "description": "the event as a sentence"},
+}
+
+// goNil matches Go's word for a missing value in a comment.
+var goNil = regexp.MustCompile(`\bnil\b`)
+
 // schemas collects the schemas of the types that the operations use.
 type schemas struct {
 	t        *testing.T
 	all      object
 	comments map[string]map[string]string // field comments, by package
+
+	inRequest bool // the server reads the current type, so it accepts null for a field that it would omit
 }
 
 // content returns the OpenAPI object for a request or response body, with the description what and the JSON schema of
@@ -121,15 +139,28 @@ func (s *schemas) content(what string, value any) object {
 	return body
 }
 
-// of returns the OpenAPI schema of a Go type as encoding/json writes it. For a struct, it adds the schema to s.all and
-// returns a reference.
+// of returns the OpenAPI schema of a Go type as encoding/json writes it, which is null for a nil pointer, slice or map.
 func (s *schemas) of(t reflect.Type) object {
+	schema := s.ofNonNil(t)
+	switch {
+	case !slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map}, t.Kind()):
+	case schema["$ref"] != nil:
+		return object{"anyOf": []any{schema, object{"type": "null"}}}
+	case schema["type"] != nil:
+		schema["type"] = []any{schema["type"], "null"}
+	}
+	return schema
+}
+
+// ofNonNil returns the schema of the values of t that are not nil. For a struct, it adds the schema to s.all and returns
+// a reference.
+func (s *schemas) ofNonNil(t reflect.Type) object {
 	if t == reflect.TypeFor[json.RawMessage]() {
 		return object{} // any JSON
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return s.of(t.Elem())
+		return s.ofNonNil(t.Elem())
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return object{"type": "string", "contentEncoding": "base64"}
@@ -152,6 +183,9 @@ func (s *schemas) of(t reflect.Type) object {
 			s.all[name] = object{} // the type may refer to itself
 			properties := object{}
 			s.fields(t, properties)
+			if t == reflect.TypeFor[event.Event]() {
+				maps.Copy(properties, computedEventFields)
+			}
 			s.all[name] = object{"type": "object", "properties": properties}
 		}
 		return object{"$ref": "#/components/schemas/" + name}
@@ -164,7 +198,7 @@ func (s *schemas) of(t reflect.Type) object {
 func (s *schemas) fields(t reflect.Type, into object) {
 	for i := range t.NumField() {
 		field := t.Field(i)
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if field.Anonymous && name == "" && field.Type.Kind() == reflect.Struct {
 			s.fields(field.Type, into)
 			continue
@@ -175,9 +209,12 @@ func (s *schemas) fields(t reflect.Type, into object) {
 		if name == "" {
 			name = field.Name
 		}
-		schema := s.of(field.Type)
+		schema, wordForNil := s.of(field.Type), "null"
+		if (options == "omitempty" || options == "omitzero") && !s.inRequest {
+			schema, wordForNil = s.ofNonNil(field.Type), "absent"
+		}
 		if comment := s.commentOf(t, field.Name); comment != "" {
-			schema["description"] = strings.ReplaceAll(comment, " docs/", " "+manual.URL)
+			schema["description"] = strings.ReplaceAll(goNil.ReplaceAllString(comment, wordForNil), " docs/", " "+manual.URL)
 		}
 		into[name] = schema
 	}

@@ -2,15 +2,11 @@ package local_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"flag"
-	"io"
 	"io/fs"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -72,11 +68,11 @@ var operations = []operation{
 	{"POST /api/records", "Sends records with a real producer.", "", console.Send{}, console.Sent{},
 		"/api/records", `{"topic": "users", "value": "u", "transaction": "open"}`},
 	{"POST /api/record", "Sends one record with headers, also with a schema.", "", changes.NewRecord{}, changes.Stored{},
-		"/api/record", `{"topic": "orders", "value": {"text": "two"}, "headers": [{"key": "h", "value": {"base64": "AA=="}}]}`},
+		"/api/record", `{"topic": "orders", "value": null, "headers": [{"key": "h", "value": {"base64": "AA=="}}, {"key": "i"}]}`},
 	{"GET /api/find", "Lists or searches records, newest first, as a stream.",
 		"topic partition q key limit cursor at_time at_offset oldest follow", nil, stream, "", ""},
 	{"GET /api/record", "Returns one whole record.", "topic* partition* offset*", nil, console.FoundRecord{},
-		"/api/record?topic=orders&partition=0&offset=0", ""},
+		"/api/record?topic=orders&partition=0&offset=1", ""},
 	{"POST /api/fixture", "Copies records as a fixture, with their topics and schemas.", "", changes.Copy{}, changes.Copied{},
 		"/api/fixture", `{"records": [{"topic": "orders", "partition": 0, "offset": 0}]}`},
 	{"POST /api/group/offsets", "Moves a group without members to other offsets.", "", changes.Seek{}, []changes.Position{},
@@ -90,7 +86,8 @@ var operations = []operation{
 	{"GET /api/overview", "Lists all topics, groups and subjects with their counts.", "", nil, console.Overview{}, "/api/overview", ""},
 	{"GET /api/topic", "Returns a topic with its partitions, settings and groups.", "name*", nil, console.TopicOverview{},
 		"/api/topic?name=orders", ""},
-	{"GET /api/group", "Returns a group with its members, and its lag in each partition.", "name*", nil, console.GroupOverview{}, "", ""},
+	{"GET /api/group", "Returns a group with its members, and its lag in each partition.", "name*", nil, console.GroupOverview{},
+		"/api/group?name=billing", ""},
 	{"GET /api/subject", "Returns the versions of a subject, and the schema of one.", "name* version", nil, console.SubjectOverview{}, "", ""},
 	{"GET /api/history", "Returns who wrote a record, its duplicates, its transaction, and which groups have committed past it.",
 		"topic* partition* offset* copies", nil, why.RecordHistory{}, "/api/history?topic=orders&partition=0&offset=0", ""},
@@ -102,10 +99,11 @@ var operations = []operation{
 		nil, why.ProblemList{}, "/api/problems", ""},
 	{"GET /api/faults", "Lists the fault rules.", "", nil, proxy.Rules{}, "/api/faults", ""},
 	{"POST /api/faults", "Adds a fault rule.", "", proxy.NewRule{}, proxy.NewRule{}, "/api/faults", `{"rule": "lose-answer api=Produce"}`},
-	{"GET /api/faults/{id}/hits", "Lists the requests that a rule has hit.", "wait timeout", nil, proxy.Hits{}, "", ""},
+	{"GET /api/faults/{id}/hits", "Lists the requests that a rule has hit.", "wait timeout", nil, proxy.Hits{},
+		"/api/faults/1/hits", ""},
 	{"POST /api/faults/{id}/next", "Releases a held request, or ends a lasting fault.", "", nil, proxy.Rules{}, "", ""},
 	{"POST /api/faults/{id}/end", "Ends a rule with its test, and fails if its fault never happened.", "early", nil, proxy.Rules{}, "", ""},
-	{"DELETE /api/faults/{id}", "Removes a rule.", "", nil, proxy.Rules{}, "", ""},
+	{"DELETE /api/faults/{id}", "Removes a rule.", "", nil, proxy.Rules{}, "/api/faults/1", ""},
 	{"DELETE /api/faults", "Removes all rules.", "", nil, proxy.Rules{}, "/api/faults", ""},
 	{"GET /api/hits", "Lists the requests that rules have hit.", "", nil, proxy.Hits{}, "/api/hits", ""},
 	{"GET /api/monitor", "Returns the traffic of clients as a stream.", "", nil, stream, "", ""},
@@ -173,44 +171,6 @@ func TestEachRouteIsDescribed(t *testing.T) {
 	}
 	if found < len(operations) {
 		t.Errorf("%d operations, but only %d routes in the sources", len(operations), found)
-	}
-}
-
-// TestTheServerDoesWhatIsDescribed sends the sample requests of the OpenAPI operations to a console with all features
-// enabled. Each must succeed, and its response must have only the fields of its described type.
-func TestTheServerDoesWhatIsDescribed(t *testing.T) {
-	page := httptest.NewServer(serve(t))
-	defer page.Close()
-	for _, o := range operations {
-		if o.try == "" {
-			continue
-		}
-		method, _, _ := strings.Cut(o.route, " ")
-		request, err := http.NewRequestWithContext(t.Context(), method, page.URL+o.try, strings.NewReader(o.send))
-		if err != nil {
-			t.Fatal(err)
-		}
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			t.Fatal(err)
-		}
-		answer, err := io.ReadAll(response.Body)
-		response.Body.Close()
-		if err != nil || response.StatusCode >= 300 {
-			t.Errorf("%s: %s, %s, %v", o.route, response.Status, answer, err)
-			continue
-		}
-		if o.answer == nil {
-			if len(answer) > 0 {
-				t.Errorf("%s answers %s, and no answer is described", o.route, answer)
-			}
-			continue
-		}
-		strict := json.NewDecoder(bytes.NewReader(answer))
-		strict.DisallowUnknownFields()
-		if err := strict.Decode(reflect.New(reflect.TypeOf(o.answer)).Interface()); err != nil {
-			t.Errorf("%s answers %s, which is no %T: %v", o.route, answer, o.answer, err)
-		}
 	}
 }
 
