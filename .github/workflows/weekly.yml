@@ -39,6 +39,7 @@ jobs:
           - {run: make test-packages ALL=1, minutes: 45}
           - {run: make wine, apt: wine wine64 binutils-mingw-w64-x86-64}
           - {run: make release, apt: debian-archive-keyring libarchive-tools, minutes: 60} # a snapshot; it publishes nothing
+          - run: make govulncheck
           # Long runs
           - {run: make fuzz, minutes: 60}
           - run: make failover

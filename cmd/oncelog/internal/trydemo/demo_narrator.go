@@ -149,7 +149,7 @@ func (n *narrator) end(r *demo.Result, short bool) error {
 		}
 		n.printf("\nThe client code:   oncelog demo show %s\n", n.demo.Name)
 		if n.alone && n.demo.Anywhere() {
-			n.printf("Inside the broker: start oncelog dev, and run it at http://%s\n", cli.DefaultConsole)
+			n.printf("In a browser:      http://%s/#demo=%s, while oncelog dev runs\n", cli.DefaultConsole, n.demo.Name)
 		}
 	}
 	for _, wrong := range r.Failed {
