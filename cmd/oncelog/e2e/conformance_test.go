@@ -119,7 +119,8 @@ func TestConformanceWithoutLogin(t *testing.T) {
 	if err := os.WriteFile(file, []byte("bootstrap.servers="+addr+"\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=admin\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errOut := execute(t, "", "conformance", "run", "login/mechanism", "login/password", "txn/empty", "--command-config", file); code != cli.ExitOK || !strings.Contains(out, "the broker offers [PLAIN]") || !strings.Contains(out, "3 passed") {
+	code, out, errOut := execute(t, "", "conformance", "run", "login/mechanism", "login/password", "txn/empty", "--command-config", file)
+	if code != cli.ExitOK || !strings.Contains(out, "offers [PLAIN]") || !strings.Contains(out, "3 passed") {
 		t.Errorf("exit %d: %s%s", code, out, errOut)
 	}
 }

@@ -72,7 +72,7 @@ var operations = []operation{
 	{"GET /api/find", "Lists or searches records, newest first, as a stream.",
 		"topic partition q key limit cursor at_time at_offset oldest follow", nil, stream, "", ""},
 	{"GET /api/record", "Returns one whole record.", "topic* partition* offset*", nil, console.FoundRecord{},
-		"/api/record?topic=orders&partition=0&offset=1", ""},
+		"/api/record?topic=orders&partition=0&offset=0", ""},
 	{"POST /api/fixture", "Copies records as a fixture, with their topics and schemas.", "", changes.Copy{}, changes.Copied{},
 		"/api/fixture", `{"records": [{"topic": "orders", "partition": 0, "offset": 0}]}`},
 	{"POST /api/group/offsets", "Moves a group without members to other offsets.", "", changes.Seek{}, []changes.Position{},
