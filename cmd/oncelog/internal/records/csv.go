@@ -17,12 +17,15 @@ import (
 )
 
 // ReadCSVRecords reads CSV with a header line and returns one record per row. The key is the first column, and the
-// value is the row as a JSON object.
+// value is the row as a JSON object. A later column without a name is omitted if it has no values either, as when each
+// line ends with a separator.
 func ReadCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
 	rows, names, err := openCSV(in)
-	if err != nil {
+	if err != nil || len(names) == 0 {
 		return nil, err
 	}
+	header, _ := rows.FieldPos(0)
+	mayBeTitle := strings.Join(names[1:], "") == ""
 	for {
 		row, err := rows.Read()
 		if errors.Is(err, io.EOF) {
@@ -34,16 +37,13 @@ func ReadCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
 		if strings.TrimSpace(strings.Join(row, "")) == "" {
 			continue
 		}
-		if len(row) != len(names) {
-			line, _ := rows.FieldPos(0)
-			if len(names) == 1 && len(records) == 0 {
-				return nil, errCSVTitle(line-1, names[0])
-			}
-			return nil, &textfile.LineError{Line: line, Err: fmt.Errorf("the row has another number of values (%d) than the first line (%d)", len(row), len(names))}
+		line, _ := rows.FieldPos(0)
+		value, err := csvObject(names, row, header, line)
+		if err != nil && mayBeTitle && len(records) == 0 {
+			return nil, errCSVTitle(header, names[0])
 		}
-		value := make(map[string]string, len(row))
-		for i, name := range names {
-			value[name] = row[i]
+		if err != nil {
+			return nil, err
 		}
 		var text bytes.Buffer
 		object := json.NewEncoder(&text)
@@ -53,6 +53,23 @@ func ReadCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
 		}
 		records = append(records, &kgo.Record{Key: []byte(row[0]), Value: bytes.TrimSuffix(text.Bytes(), []byte("\n"))})
 	}
+}
+
+// csvObject returns the values of row by the names of their columns. header and line are the line numbers of names and row.
+func csvObject(names, row []string, header, line int) (map[string]string, error) {
+	if len(row) != len(names) {
+		err := fmt.Errorf("the row has another number of values (%d) than the first line (%d)", len(row), len(names))
+		return nil, &textfile.LineError{Line: line, Err: err}
+	}
+	value := make(map[string]string, len(row))
+	for i, name := range names {
+		if name != "" {
+			value[name] = row[i]
+		} else if strings.TrimSpace(row[i]) != "" {
+			return nil, errCSVName(header, i)
+		}
+	}
+	return value, nil
 }
 
 // openCSV detects the separator, reads the column names, and returns a reader for the remaining rows. Spreadsheets use
@@ -81,13 +98,10 @@ func openCSV(in io.Reader) (rows *csv.Reader, names []string, err error) {
 		return nil, nil, err
 	}
 	line, _ := rows.FieldPos(0)
-	if len(names) > 1 && names[0] != "" && strings.TrimSpace(strings.Join(names[1:], "")) == "" {
-		return nil, nil, errCSVTitle(line, names[0])
-	}
 	for i := range names {
 		names[i] = strings.TrimSpace(names[i])
-		if names[i] == "" || slices.Contains(names[:i], names[i]) {
-			return nil, nil, &textfile.LineError{Line: line, Err: fmt.Errorf("column %d needs a name of its own: the first line must name the columns", i+1)}
+		if names[0] == "" || names[i] != "" && slices.Contains(names[:i], names[i]) {
+			return nil, nil, errCSVName(line, i)
 		}
 	}
 	return rows, names, nil
@@ -109,6 +123,11 @@ func separatorOf(line []byte) rune {
 		}
 	}
 	return ','
+}
+
+func errCSVName(line, index int) error {
+	err := fmt.Errorf("column %d needs a name of its own: the first line must name the columns", index+1)
+	return &textfile.LineError{Line: line, Err: err}
 }
 
 func errCSVTitle(line int, title string) error {
