@@ -32,6 +32,8 @@ func afterQuiet(input []*kgo.Record, hasResult map[int]bool) []*kgo.Record {
 
 // restartAfterQuiet gives an idle program one record, and kills it when it has committed that. If it does so in a transaction,
 // the markers are late, so the offsets are still pending when the next instance asks for them.
+// A pause cannot replace this run: it shows that a client ignores pending offsets only if it ends before the transaction times out,
+// and trial.wait aborts the transaction of a paused instance as soon as nothing else goes on.
 func (t *trial) restartAfterQuiet(ctx context.Context, _ *program, in *injection) (err error) {
 	if err := t.settle(ctx); err != nil {
 		return err
