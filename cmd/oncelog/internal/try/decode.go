@@ -290,6 +290,7 @@ func (t *traffic) responseLocked(l *story.Line, m proxy.Message) {
 			t.topics[topic.TopicID] = *topic.Topic
 			if topic.ErrorCode == kerr.UnknownTopicOrPartition.Code {
 				t.missing = append(t.missing, *topic.Topic)
+				t.missingAtWork[*topic.Topic] = t.working
 				t.busy = time.Now()
 			}
 		}

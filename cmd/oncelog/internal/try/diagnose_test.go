@@ -19,25 +19,17 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
-// If the program under test does not create its output topic, as many clients do not, the error of oncelog try suggests
-// --output. With that flag, the try succeeds.
+// If the program under test does not create its output topic, and does not even name it, oncelog try suggests --output.
 func TestAMissingTopicIsNamed(t *testing.T) {
-	t.Parallel()
-	s := settingsOf(t, "hasty")
-	s.Runs = 1
-	_, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
-	if err == nil || !strings.Contains(err.Error(), "--output receipts") {
-		t.Errorf("the try ended with %v, want the flag that creates the topic", err)
-	}
-	s.Outputs = []string{"receipts"}
-	if _, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s}); err != nil {
-		t.Errorf("with its topic: %v", err)
-	}
 	traffic := newTraffic()
 	traffic.addLocked(&story.Line{API: "Fetch", Parts: []story.Part{{Topic: "orders"}}})
 	goesOn := &trial{settings: &config.Settings{Inputs: []string{"orders"}}, cluster: &cluster{traffic: traffic}}
 	if _, advice := goesOn.whyNoEffects(new(plan.Learned)); !strings.Contains(advice, "--output TOPIC") {
 		t.Errorf("a program that goes on without its topic is told: %s", advice)
+	}
+	goesOn.baseline.isRepeated = true
+	if _, advice := goesOn.whyNoEffects(new(plan.Learned)); strings.Contains(advice, "--output") {
+		t.Errorf("a program that has got its topic is told: %s", advice)
 	}
 }
 

@@ -23,6 +23,7 @@
 //
 //	try.go        runs the program repeatedly; schedule.go orders the runs, and round.go starts them
 //	learn.go      performs the baseline run, and records which requests the program sends
+//	missing.go    repeats that run if a topic did not exist yet, and may have changed the results
 //	places.go     finds where its results name their input records; pace.go decides when its work is done
 //	initial.go    reads the rows that --before leaves; refusals.go reports the requests that no retry can cure
 //	recognize.go  collects the signs of its client library

@@ -27,23 +27,18 @@ func (s *session) learn(ctx context.Context) error {
 	if err := s.findInitialRows(ctx); err != nil {
 		return err
 	}
-	t := s.trial(0, working)
-	learned, err := s.observe(ctx, t)
-	// The program has connected, or the try ends.
-	s.Advise = nil
-	if err == nil && (learned.Out == 0 || len(s.Settings.Inputs) > 0) && t.cluster.traffic.startedAtEnd() { // --before may have put rows there
-		t = s.trial(0, unwritten)
-		if learned, err = s.observe(ctx, t); err == nil {
-			learned.StartsAtEnd = true
+	return s.learnBaseline(ctx)
+}
+
+// learnBaseline performs the baseline run, and repeats it if a missing topic has spoiled it, or may have.
+func (s *session) learnBaseline(ctx context.Context) error {
+	learned, err := s.runBaseline(ctx)
+	t := s.first
+	if s.canRepeatBaseline() && ctx.Err() == nil && len(s.result.BaselineCauses) == 0 && (err != nil || t.mayHideDrop(learned)) {
+		if err := s.discardBaseline(); err != nil {
+			return err
 		}
-	}
-	if err == nil {
-		e := t.evidence()
-		e.Client = learned.Client.Name
-		err = s.result.RejectBaseline(e.HarmWithoutFailure(0))
-	}
-	if err == nil {
-		err = s.confirmPlaces(ctx, t, learned)
+		return s.learnBaseline(ctx)
 	}
 	var onSlots []string
 	if err == nil {
@@ -63,9 +58,32 @@ func (s *session) learn(ctx context.Context) error {
 		return t.describe(err)
 	}
 	t.learnState(learned)
-	learned.Remarks = append(t.remarks(learned), onSlots...)
+	learned.Remarks = slices.Concat(s.discardedRemarks(), t.remarks(learned), onSlots)
 	s.result.Learned = *learned
 	return nil
+}
+
+// runBaseline performs the baseline run as s.first, and assigns its results to the input records.
+func (s *session) runBaseline(ctx context.Context) (*plan.Learned, error) {
+	t := s.trial(0, working)
+	learned, err := s.observe(ctx, t)
+	// The program has connected, or the try ends.
+	s.Advise = nil
+	if err == nil && (learned.Out == 0 || len(s.Settings.Inputs) > 0) && t.cluster.traffic.startedAtEnd() { // --before may have put rows there
+		t = s.trial(0, unwritten)
+		if learned, err = s.observe(ctx, t); err == nil {
+			learned.StartsAtEnd = true
+		}
+	}
+	if s.first = t; err != nil {
+		return nil, err
+	}
+	e := t.evidence()
+	e.Client = learned.Client.Name
+	if err := s.result.RejectBaseline(e.HarmWithoutFailure(0)); err != nil {
+		return nil, err
+	}
+	return learned, s.confirmPlaces(ctx, t, learned)
 }
 
 // checkUsed returns an error if the program produced results without contacting the relay (proxy) for an external
@@ -82,7 +100,12 @@ func (t *trial) checkUsed(l *plan.Learned) error {
 
 func (s *session) observe(ctx context.Context, t *trial) (l *plan.Learned, err error) {
 	defer func() { err = errors.Join(err, t.close()) }()
-	if l, err = s.observeWork(ctx, t); err != nil {
+	l, err = s.observeWork(ctx, t)
+	var own *programError
+	if exited := errors.As(err, &own) && len(t.programs) == 0; !t.hasBacklog && (err == nil || exited) {
+		err = errors.Join(err, t.noteMissing(ctx, exited))
+	}
+	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, 2*startupLimit(l, t.settings)+runLimit(t.settings, l), errLate)

@@ -76,18 +76,26 @@ func (t *trial) observe(ctx context.Context, yields []judge.Yield) (e *judge.Obs
 	if !slices.ContainsFunc(wrong, func(w judge.Wrong) bool { return len(w.Lost) > 0 }) {
 		return e, nil
 	}
-	e.Copies = map[string][]*kgo.Record{}
-	for _, topic := range story.Written(e.Story, t.settings.Inputs) {
+	if e.Copies, err = t.readCopies(ctx); err != nil {
+		return nil, err
+	}
+	e.Letters, err = t.cluster.deadLetters(ctx)
+	return e, err
+}
+
+// readCopies returns the committed records of each topic that the program has written to.
+func (t *trial) readCopies(ctx context.Context) (map[string][]*kgo.Record, error) {
+	copies := map[string][]*kgo.Record{}
+	for _, topic := range story.Written(t.cluster.traffic.story(), t.settings.Inputs) {
 		err := t.cluster.read(ctx, topic, kgo.ReadCommitted(), func(r *kgo.Record) {
 			r.Value = t.settings.Secrets.HideBytes(r.Value)
-			e.Copies[topic] = append(e.Copies[topic], r)
+			copies[topic] = append(copies[topic], r)
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	e.Letters, err = t.cluster.deadLetters(ctx)
-	return e, err
+	return copies, nil
 }
 
 // awaitControl blocks until the control run (run 1, without a failure) has determined which values are unstable, or ctx ends.

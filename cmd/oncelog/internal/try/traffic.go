@@ -46,6 +46,8 @@ type traffic struct {
 	progress    progress
 	produced    map[story.TopicPartition]int64 // end offsets of the records that the program produced
 
+	missingAtWork map[string]bool // nonexistent topics that the program requested after it had received input
+
 	// State of requests outside Kafka.
 	working      bool                 // the program has received input, or needs none
 	exchanges    map[*story.Line]bool // work that has no response yet
@@ -95,7 +97,7 @@ func newTraffic() *traffic {
 	return &traffic{
 		began: now, busy: now, maxKeys: maxKeys,
 		instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[story.Step]int{}, offsets: newOffsets(),
-		progress: progress{seen: map[string]bool{}}, produced: map[story.TopicPartition]int64{},
+		progress: progress{seen: map[string]bool{}}, produced: map[story.TopicPartition]int64{}, missingAtWork: map[string]bool{},
 		exchanges: map[*story.Line]bool{}, contacted: map[string]bool{}, writes: map[recordWrite]int{}, omitted: map[string]int{},
 	}
 }

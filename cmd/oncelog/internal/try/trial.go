@@ -90,6 +90,8 @@ type baselineState struct {
 	omit         map[string][]string     // see guessPlaces
 	ignoresReads bool                    // Learned.IgnoresReads
 	quota        *quota                  // nil without a backlog
+	missing      missingTopics
+	isRepeated   bool // it has the topics that an earlier baseline run has lacked
 }
 
 // A failureState records how the failure of a run went.

@@ -47,6 +47,7 @@ type Progress struct {
 	Paused int // runs with a long pause that are under way; the start of each is an update
 
 	BadRecords bool // the run with bad records begins, after the others
+	StartsOver bool // the baseline run is repeated, and the runs so far do not count
 }
 
 // errLate ends a run that takes too long.
@@ -72,6 +73,9 @@ type session struct {
 	slots      int        // the number of runs that can each have their own services; 0 if they share them
 	freeSlots  slotPool
 	initial    map[string]*initialRows // by output
+
+	first     *trial   // the baseline run, once it has ended
+	discarded []*trial // earlier baseline runs, which have lacked a topic
 
 	observed *judge.Observation // with hasBacklog: of its last run that was judged
 
@@ -129,7 +133,7 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 		err = s.learn(ctx)
 	}
 	if err == nil {
-		err = s.tryAll(ctx, plan.Choose(&s.result.Learned, &s.result.Settings))
+		err = s.tryFailures(ctx)
 	}
 	if err == nil {
 		err = s.tryOtherInput(ctx)
@@ -141,8 +145,27 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 	return s.result, errors.Join(err, forwarder.close(), removeLogin(), o.Store.Save(s.result), o.Store.Trim(verdict.MaxStore))
 }
 
+// tryFailures chooses the failures and tries them. It starts over if the control run shows that a missing topic has spoiled
+// the baseline run.
+func (s *session) tryFailures(ctx context.Context) error {
+	for {
+		err := s.tryAll(ctx, plan.Choose(&s.result.Learned, &s.result.Settings))
+		if err == nil || ctx.Err() != nil || !s.canRepeatBaseline() || !s.controlBlamesTopics() {
+			return err
+		}
+		s.reportProgress(Progress{StartsOver: true})
+		if err := s.discardBaseline(); err != nil {
+			return err
+		}
+		if err := s.learnBaseline(ctx); err != nil {
+			return err
+		}
+	}
+}
+
 // conclude derives the verdict and the notes from all runs, and stores them in s.result. It returns an error if the two
-// runs without a failure (the baseline and the control run) differ, or too few runs were judged.
+// runs without a failure (the baseline and the control run) differ, too few runs were judged, or the verdict would
+// hide the harm of a discarded baseline run.
 func (s *session) conclude() error {
 	r := s.result
 	if err := r.RejectBaseline(r.Tried[0].BaselineCauses); err != nil {
@@ -164,6 +187,10 @@ func (s *session) conclude() error {
 	r.Notes = verdict.Notes(r)
 	r.Qualify()
 	r.NoteCalls()
+	if err := s.judgeDiscarded(); err != nil {
+		r.Effects = []verdict.Effect{}
+		return err
+	}
 	if r.HasNoRun() || r.HasTooFewRuns() {
 		for i := range r.Effects {
 			r.Effects[i].Guarantee = ""
@@ -197,7 +224,8 @@ func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
 		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
 		dir: s.Store.RunFolder(s.result.Try, n), phase: begins, forwarder: s.forwarder, schemas: s.schemas,
-		baseline: baselineState{advise: s.Advise, initial: s.initial}, slot: firstSlot, hasBacklog: s.hasBacklog,
+		baseline: baselineState{advise: s.Advise, initial: s.initial, isRepeated: len(s.discarded) > 0},
+		slot:     firstSlot, hasBacklog: s.hasBacklog,
 	}
 }
 

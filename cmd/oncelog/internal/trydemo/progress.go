@@ -33,6 +33,9 @@ func (g *progress) print(p try.Progress) {
 	if live && (p.Run != nil || p.Ended || p.Paused > 0) {
 		fmt.Fprint(t.Screen, "\r\x1b[K") // erases the bar; t would escape this
 	}
+	if p.StartsOver {
+		clear(g.found)
+	}
 	for _, harm := range harmsOf(p.Run) {
 		if !g.found[harm] {
 			g.found[harm] = true
@@ -43,6 +46,8 @@ func (g *progress) print(p try.Progress) {
 	case a.Format == "json", p.Ended:
 	case p.BadRecords:
 		fmt.Fprintln(a.Out, "Trying records that cannot be read")
+	case p.StartsOver:
+		fmt.Fprint(a.Out, "A second run had other results. Learning again ... ")
 	default:
 		if p.Run == nil && p.Paused == 0 {
 			g.printLearned(p.Learned)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 )
 
@@ -64,4 +66,27 @@ func (e *Observation) findAbandoned(topic string) (keys []string, seen string) {
 		}
 	}
 	return keys, seen
+}
+
+// LastingHarm returns the losses, duplicates and changed values of a run after which the program was not restarted. It omits
+// the missing records that a restart would deliver again, and the values of a run that did not end.
+func (e *Observation) LastingHarm() []Wrong {
+	commits := e.has((*story.Line).Commits)
+	comesAgain := func(key string) bool {
+		records := e.recordsOf(key)
+		passed := slices.ContainsFunc(records, func(r *kgo.Record) bool { return e.appliedCommit(r) != nil })
+		return !passed && (e.Unended || commits && len(records) > 0)
+	}
+	var all []Wrong
+	for _, w := range e.Assess() {
+		harm := Wrong{Effect: w.Effect, Doubled: w.Doubled, Values: w.Values, Calls: w.Calls, Unchanged: w.Unchanged}
+		harm.Lost = slices.DeleteFunc(w.Lost, comesAgain)
+		if !e.Unended {
+			harm.Differs = w.Differs
+		}
+		if len(harm.Lost)+len(harm.Doubled)+len(harm.Differs) > 0 {
+			all = append(all, harm)
+		}
+	}
+	return all
 }

@@ -57,6 +57,14 @@ func (r *Result) RejectBaseline(causes []judge.Cause) error {
 		causes[0].What, causes[0].Advice, causes[0].Run)
 }
 
+// Admits reports whether the runs with a failure have shown each kind of harm that w has, in the same output.
+func (r *Result) Admits(w *judge.Wrong) bool {
+	return slices.ContainsFunc(r.Effects, func(e Effect) bool {
+		admitsValues := len(w.Differs) == 0 || e.Differs > 0 || e.Guarantee == None
+		return e.Name == w.Effect && (len(w.Lost) == 0 || e.Lost > 0) && (len(w.Doubled) == 0 || e.Doubled > 0) && admitsValues
+	})
+}
+
 // Unproven returns a sentence on why the expected guarantee is not proven, because untried failures could still break
 // it, a wait was cut short, or a value differs. It returns "" otherwise.
 func (r *Result) Unproven(expected Guarantee) string {

@@ -1,0 +1,237 @@
+package try
+
+// This file repeats the baseline run if a topic that did not exist yet may have changed its results. oncelog learns the topics
+// of a program from that run, so it can create them in advance only for later ones. A client that does not retry the first
+// UNKNOWN_TOPIC_OR_PARTITION drops a record, and the baseline would expect that loss of every run.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
+)
+
+const (
+	// maxDiscarded limits the repetitions of the baseline run. A program that exits at a missing topic shows one topic in each.
+	maxDiscarded = 4
+	// discardedPrefix begins the directory of a discarded baseline run, below that of run 0.
+	discardedPrefix = "missing-topics-"
+)
+
+// missingTopics holds what a baseline run has shown about the topics that did not exist when the program needed them.
+type missingTopics struct {
+	partitions map[string]int32         // by topic, at the end of the run
+	copies     map[string][]*kgo.Record // Observation.Copies
+	letters    []*kgo.Record            // Observation.Letters
+	exited     bool                     // the program ended with an error
+}
+
+func (m *missingTopics) names() []string { return slices.Sorted(maps.Keys(m.partitions)) }
+
+// noteMissing sets t.baseline.missing at the end of a baseline run, whose brokers must still be running. exited means that the
+// program has ended with an error, so that its results have not been read.
+func (t *trial) noteMissing(ctx context.Context, exited bool) error {
+	ctx, cancel := context.WithTimeout(ctx, t.settings.Timeout)
+	defer cancel()
+	partitions, err := t.neededMissing(ctx)
+	if err != nil || len(partitions) == 0 {
+		return err
+	}
+	if exited {
+		if _, unreadable := t.yields(ctx); unreadable != nil { // such as a table that it has not created; its exit is the error to report
+			return nil
+		}
+	}
+	copies, err := t.readCopies(ctx)
+	if err != nil {
+		return err
+	}
+	letters, err := t.cluster.deadLetters(ctx)
+	t.baseline.missing = missingTopics{partitions: partitions, copies: copies, letters: letters, exited: exited}
+	return err
+}
+
+// neededMissing returns the partition counts of the topics that did not exist when the program asked for them, and that it has
+// written to or may have tried to. It omits those of a state store, which the program must create itself.
+func (t *trial) neededMissing(ctx context.Context) (map[string]int32, error) {
+	c := t.cluster
+	if err := c.createMissing(ctx, t.settings.Partitions); err != nil || len(c.created) == 0 {
+		return nil, err
+	}
+	topics, err := kadm.NewClient(c.plain).ListTopics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the topics: %w", err)
+	}
+	written, partitions := story.Written(c.traffic.story(), t.settings.Inputs), map[string]int32{}
+	for _, topic := range c.created {
+		reads := func(l *story.Line) bool { return l.API == "ListOffsets" && slices.Contains(l.Topics(), topic) }
+		mayHaveTried := c.traffic.missedAtWork(topic) && !c.traffic.any(reads) && !story.IsState(topic)
+		if topics.Has(topic) && (mayHaveTried || slices.Contains(written, topic)) {
+			partitions[topic] = int32(len(topics[topic].Partitions))
+		}
+	}
+	return partitions, nil
+}
+
+// missedAtWork reports whether topic did not exist when the program asked for it after it had received input.
+func (t *traffic) missedAtWork(topic string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.missingAtWork[topic]
+}
+
+// mayHideDrop reports whether the baseline run t, which l describes, may have dropped a record for a missing topic in a way that
+// the control run cannot show. All other drops are left to that run, so a program that filters needs no additional one.
+// It requires a missing topic.
+func (t *trial) mayHideDrop(l *plan.Learned) bool {
+	isIncomplete := func(y judge.Yield) bool { return !y.IsEmpty() && len(t.withoutResult([]judge.Yield{y})) > 0 }
+	e := t.evidence()
+	e.Usual = l.Yields
+	written := story.Written(e.Story, t.settings.Inputs)
+	hidesDrop := func(topic string) bool {
+		missingInAllRuns := !slices.Contains(t.settings.Outputs, topic)
+		return !slices.Contains(written, topic) || missingInAllRuns && slices.ContainsFunc(l.Yields, isIncomplete)
+	}
+	// The control run would take a topic for an aggregate in which a key lacks one of its results.
+	return e.MayAggregate() || slices.ContainsFunc(t.baseline.missing.names(), hidesDrop)
+}
+
+// controlBlamesTopics reports whether the control run differs from the baseline run in a way that a missing topic can explain: a
+// record has more results, or other ones. Records that only vanish, and rows that pile up, point to the state of an earlier run.
+func (s *session) controlBlamesTopics() bool {
+	r := s.result
+	if len(r.Tried) == 0 || r.Tried[0].Outcome != verdict.Broken || len(r.BaselineCauses) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(r.Tried[0].Effects, func(w judge.Wrong) bool {
+		source := r.Settings.EffectSource(w.Effect)
+		isLeftOver := r.Settings.KeepsState() && source != "" && config.IsOutside(source)
+		return len(w.Doubled)+len(w.Values) > 0 && !isLeftOver
+	})
+}
+
+// canRepeatBaseline reports whether the last baseline run has lacked a topic, and another one is allowed.
+func (s *session) canRepeatBaseline() bool {
+	return s.first != nil && len(s.first.baseline.missing.partitions) > 0 && len(s.discarded) < maxDiscarded
+}
+
+// discardBaseline returns the session to its state before the baseline run, except that all runs now begin with the topics that
+// this run has lacked. It keeps that run for judgeDiscarded, and removes the files of all others.
+func (s *session) discardBaseline() error {
+	t, r := s.first, s.result
+	s.first, s.discarded = nil, append(s.discarded, t)
+	settings := r.Settings
+	settings.Outputs, settings.OwnPartitions = s.Settings.Outputs, nil // A dead-letter topic may be an output only in that run.
+	settings.Topics = maps.Clone(t.baseline.missing.partitions)
+	maps.Copy(settings.Topics, r.Settings.Topics)
+	*r = verdict.Result{Try: r.Try, Began: r.Began, Settings: settings, Tried: []verdict.Run{}, Effects: []verdict.Effect{}}
+	s.concurrent, s.slots, s.freeSlots, s.endedRuns = false, 0, nil, nil
+	s.single.Store(false)
+	s.paired.Store(false)
+
+	runs, err := os.ReadDir(filepath.Dir(t.dir))
+	for _, run := range runs {
+		if run.IsDir() && run.Name() != filepath.Base(t.dir) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(filepath.Dir(t.dir), run.Name())))
+		}
+	}
+	return errors.Join(err, t.moveAside(fmt.Sprint(discardedPrefix, len(s.discarded))))
+}
+
+// moveAside moves the files of the run t into a new directory with the given name, below its own.
+func (t *trial) moveAside(name string) error {
+	from := t.dir
+	entries, err := os.ReadDir(from)
+	if err != nil {
+		return err
+	}
+	t.dir = filepath.Join(from, name)
+	err = os.Mkdir(t.dir, 0o755)
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), discardedPrefix) {
+			err = errors.Join(err, os.Rename(filepath.Join(from, e.Name()), filepath.Join(t.dir, e.Name())))
+		}
+	}
+	return err
+}
+
+// discardedRemarks returns a sentence on why the baseline run was repeated, if it was.
+func (s *session) discardedRemarks() []string {
+	var topics []string
+	for _, t := range s.discarded {
+		topics = append(topics, t.baseline.missing.names()...)
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("The first run began without %s, so it was repeated.", listTopics(topics))}
+}
+
+// listTopics returns a phrase such as "the topics audit and receipts".
+func listTopics(topics []string) string {
+	if len(topics) == 1 {
+		return "the topic " + topics[0]
+	}
+	return "the topics " + strings.Join(topics, " and ")
+}
+
+// judgeDiscarded compares the discarded baseline runs with the final one, and adds a note to the result for each that did harm.
+// It returns an error if the verdict lacks such harm, because a missing topic is a failure too.
+func (s *session) judgeDiscarded() error {
+	r := s.result
+	for _, t := range s.discarded {
+		wrong, err := t.compareWith(&r.Learned)
+		if err != nil {
+			return err
+		}
+		topics := t.baseline.missing.names()
+		for _, w := range wrong {
+			text := fmt.Sprintf("after a first run that began without %s, %s", listTopics(topics), w)
+			if !r.Admits(&w) {
+				return fmt.Errorf("%s. No run with a failure shows such harm, so there is no verdict.\n"+
+					"Let the program retry just the write that gets UNKNOWN_TOPIC_OR_PARTITION. "+
+					"If its topics always exist before it starts, use --topic %s\n"+
+					"The files of that run are in %s", text, strings.Join(topics, " --topic "), t.dir)
+			}
+			if at := slices.IndexFunc(r.Effects, func(e verdict.Effect) bool { return e.Name == w.Effect }); len(w.Lost) > 0 {
+				r.Effects[at].OnlyLongOutages = false
+			}
+			r.Notes = append(r.Notes, fmt.Sprintf("%s. The files of that run are in %s.", report.Capital(text), t.dir))
+		}
+	}
+	return nil
+}
+
+// compareWith returns the harm in the discarded baseline run t, by the standard of the final one, which l describes.
+func (t *trial) compareWith(l *plan.Learned) ([]judge.Wrong, error) {
+	t.learned, t.sent = l, l.Sent
+	m, err := t.matcher()
+	if err != nil {
+		return nil, err
+	}
+	outputs := make([]output, len(l.Yields))
+	for i, y := range l.Yields {
+		outputs[i] = output{name: y.Effect, topic: true} // if the program never got to write to it
+		if at := slices.IndexFunc(t.baseline.outputs, func(o output) bool { return o.name == y.Effect }); at >= 0 {
+			outputs[i] = t.baseline.outputs[at]
+		}
+	}
+	e := t.evidence()
+	e.Yields, e.Copies, e.Letters = t.countAll(m, outputs, l.Places), t.baseline.missing.copies, t.baseline.missing.letters
+	e.Unstable, e.Unordered, e.Unended = l.Unstable, l.Unordered, t.baseline.missing.exited
+	return e.LastingHarm(), nil
+}
