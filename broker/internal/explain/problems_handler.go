@@ -76,6 +76,7 @@ func ProblemsHandler(options []kgo.Opt, events *event.Ring, named *account.Named
 }
 
 // SummarizeRing is like Summarize for brokers whose events are in this process. It returns after about BriefTime at the latest.
+// If q.Events is set, it selects the events instead of the ring.
 func SummarizeRing(ctx context.Context, options []kgo.Opt, events *event.Ring, q Query) (*Summary, error) {
 	ctx, cancel := context.WithTimeout(ctx, BriefTime)
 	defer cancel()
@@ -85,12 +86,18 @@ func SummarizeRing(ctx context.Context, options []kgo.Opt, events *event.Ring, q
 		return nil, err
 	}
 	defer client.Close()
-	q.Events = func(context.Context) ([]event.Event, []string, error) { return events.Kept(), nil, nil }
-	s, err := Summarize(ctx, client, q)
-	if err != nil {
-		return SummarizeEvents(events.Kept(), false, q, err)
+	if q.Events == nil {
+		q.Events = func(context.Context) ([]event.Event, []string, error) { return events.Kept(), nil, nil }
 	}
-	return s, nil
+	s, unreachable := Summarize(ctx, client, q)
+	if unreachable == nil {
+		return s, nil
+	}
+	kept, _, err := q.Events(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return SummarizeEvents(kept, false, q, unreachable)
 }
 
 func parseQuery(values url.Values) (Query, error) {
