@@ -237,9 +237,14 @@ func (b *Broker) createTopicAndWait(ctx context.Context, spec cluster.TopicSpec)
 	if err != nil {
 		return err
 	}
-	err = b.awaitServed(ctx, made.ID, len(made.Partitions))
+	return b.awaitCreated(ctx, made)
+}
+
+// awaitCreated is the wait of createTopicAndWait.
+func (b *Broker) awaitCreated(ctx context.Context, made cluster.Topic) error {
+	err := b.awaitServed(ctx, made.ID, len(made.Partitions))
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("topic %s was created, but its partitions have no leader yet: %w", spec.Name, kerr.RequestTimedOut)
+		return fmt.Errorf("topic %s was created, but its partitions have no leader yet: %w", made.Name, kerr.RequestTimedOut)
 	}
 	return err
 }

@@ -104,8 +104,15 @@ func (b *Broker) SetPassword(ctx context.Context, user, password string) error {
 		}
 		change = append(change, one)
 	}
-	_, err := b.metadata.AlterScram(ctx, change) // setting a credential has no error of its own
-	return err
+	return b.storeCredentials(ctx, change...)
+}
+
+// storeCredentials sets SCRAM credentials. While the cluster has no working controller, it retries for about a minute.
+func (b *Broker) storeCredentials(ctx context.Context, change ...cluster.ScramAlteration) error {
+	return b.retryChange(ctx, func() error {
+		_, err := b.metadata.AlterScram(ctx, change) // setting a credential has no error of its own
+		return err
+	})
 }
 
 // AddUser creates a user's credential for one SCRAM mechanism. It does nothing if the user already has a credential for
@@ -116,7 +123,7 @@ func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, 
 	}
 	one, err := hashedPassword(mechanism, user, password, iterations)
 	if err == nil {
-		_, err = b.metadata.AlterScram(ctx, []cluster.ScramAlteration{one})
+		err = b.storeCredentials(ctx, one)
 	}
 	return err
 }
@@ -128,8 +135,7 @@ func (b *Broker) AddHashedUser(ctx context.Context, mechanism, user string, salt
 		return nil
 	}
 	stored := cluster.ScramCredential(auth.NewCredential(mechanism, salt, salted, iterations))
-	_, err := b.metadata.AlterScram(ctx, []cluster.ScramAlteration{{User: user, Mechanism: mechanism, Credential: &stored}})
-	return err
+	return b.storeCredentials(ctx, cluster.ScramAlteration{User: user, Mechanism: mechanism, Credential: &stored})
 }
 
 func hashedPassword(mechanism, user, password string, iterations int32) (cluster.ScramAlteration, error) {

@@ -5,13 +5,17 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/internal/transient"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -78,14 +82,53 @@ func (b *Broker) EnsureTopic(ctx context.Context, name string, partitions int32)
 }
 
 // EnsureNewTopic creates the topic that t describes unless it exists, and waits until the new partitions have leaders
-// or ctx is done. An existing topic is not changed.
+// or ctx is done. An existing topic is not changed. While the cluster has no working controller, it retries for about a minute.
 func (b *Broker) EnsureNewTopic(ctx context.Context, t NewTopic) error {
 	if _, ok := b.image().Topic(t.Name); ok {
 		return nil
 	}
-	return ignoreExists(b.createTopicAndWait(ctx, cluster.TopicSpec{
+	spec := cluster.TopicSpec{
 		Name: t.Name, Partitions: cmp.Or(t.Partitions, -1), ReplicationFactor: cmp.Or(t.Replicas, -1), Configs: t.Configs,
-	}))
+	}
+	var made cluster.Topic
+	isRetry := false
+	err := b.retryChange(ctx, func() (err error) {
+		made, err = b.addTopic(ctx, spec, nil)
+		if isRetry && errors.Is(err, kerr.TopicAlreadyExists) { // an earlier attempt may have created it, so it has no leaders yet
+			made, err = b.knownTopic(t.Name)
+		}
+		isRetry = true
+		return err
+	})
+	if err != nil {
+		return ignoreExists(err)
+	}
+	return b.awaitCreated(ctx, made)
+}
+
+// knownTopic returns a topic that the controller has, or a retriable error if this broker has not learned of it yet.
+func (b *Broker) knownTopic(name string) (cluster.Topic, error) {
+	if t, ok := b.image().Topic(name); ok {
+		return *t, nil
+	}
+	return cluster.Topic{}, fmt.Errorf("topic %s was created, but this broker has not learned of it yet: %w", name, kerr.RequestTimedOut)
+}
+
+// retryChange repeats a change of the metadata as transient.Retry does, unless the broker is closed.
+func (b *Broker) retryChange(ctx context.Context, change func() error) error {
+	retriable := func(err error) bool {
+		select {
+		case <-b.life.closed:
+			return false
+		default:
+			return transient.Is(err)
+		}
+	}
+	err := transient.RetryIf(ctx, retriable, change)
+	if retriable(err) && ctx.Err() == nil {
+		return fmt.Errorf("the cluster has no working controller; check that a majority of its brokers is running: %w", err)
+	}
+	return err
 }
 
 // ExpireTransaction aborts the open transaction of a transactional id as if it had timed out. This broker must be the

@@ -33,6 +33,7 @@ var layers = map[string][]string{
 	"internal/strictmode":      {"internal/strictmode"},
 	"internal/consolefile":     {"internal/consolefile"},
 	"internal/notes":           {"protocol"},
+	"internal/transient":       {"protocol/sleep"},
 	"internal/phrase":          {"protocol/spelling"},
 	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
@@ -287,7 +288,7 @@ func TestImportsPointDown(t *testing.T) {
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
 		isShared := slices.Contains([]string{"internal/library", "internal/hangup", "internal/notes", "internal/consolefile"}, target) ||
-			under(target, "internal/strictmode")
+			under(target, "internal/strictmode") || target == "internal/ownclient" || target == "internal/transient"
 		isForTests := target == "protocol/testseed" || target == "internal/sweep"
 		if i.test && isForTests || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue

@@ -47,7 +47,7 @@ type Options struct {
 	// topic and no delay before a group's first generation. The environment variable ONCELOG_STRICT=1 sets oncelog.strict,
 	// unless it is set here. The broker then shows Kafka's races in every run, and has Kafka's delay.
 	Properties map[string]string
-	// Topics are created at the start. A reset deletes them.
+	// Topics are created at the start, as by broker.Broker.EnsureNewTopic, which retries. A reset deletes them.
 	Topics []broker.NewTopic
 	// TCP makes the brokers listen on free ports of 127.0.0.1, so that any client and any process can connect without
 	// Dial. There is no Network then, and the test cannot run in a testing/synctest bubble.

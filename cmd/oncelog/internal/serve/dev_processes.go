@@ -29,6 +29,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
 	"github.com/oncelog/oncelog/internal/memory"
+	"github.com/oncelog/oncelog/internal/transient"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -215,16 +216,27 @@ func prepare(ctx context.Context, p *processes.Brokers, topics []broker.NewTopic
 		return err
 	}
 	defer client.Close()
-	cluster := kadm.NewClient(client)
+	return createIn(ctx, kadm.NewClient(client), topics, users)
+}
+
+// createIn is prepare with a client. It repeats each step that fails with a transient error.
+func createIn(ctx context.Context, cluster *kadm.Client, topics []broker.NewTopic, users []login.User) error {
 	cluster.SetTimeoutMillis(int32(time.Minute.Milliseconds())) // thousands of partitions take a long time
 	mechanisms := slices.Sorted(maps.Keys(admin.SCRAMMechanisms))
 	for _, user := range users {
-		if err := admin.StoreUser(ctx, cluster, user.Name, user.Password, auth.DefaultIterations, mechanisms); err != nil {
+		store := func() error {
+			return admin.StoreUser(ctx, cluster, user.Name, user.Password, auth.DefaultIterations, mechanisms)
+		}
+		if err := transient.Retry(ctx, store); err != nil {
 			return err
 		}
 	}
 	for _, t := range topics {
-		if _, err := cluster.CreateTopic(ctx, cmp.Or(t.Partitions, -1), -1, nil, t.Name); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		err := transient.Retry(ctx, func() error {
+			_, err := cluster.CreateTopic(ctx, cmp.Or(t.Partitions, -1), -1, nil, t.Name)
+			return err
+		})
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return fmt.Errorf("create topic %s: %w", t.Name, err)
 		}
 	}

@@ -2,11 +2,15 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/schemafile"
+	"github.com/oncelog/oncelog/internal/transient"
 )
 
 // A subjectSchema is a schema of --schema, with the subject to register it under.
@@ -40,9 +44,19 @@ func readSchemas(values []string) ([]subjectSchema, error) {
 // registerSchemas registers the schemas in the given order. The registry must be open unless there are none.
 func (s *localBrokers) registerSchemas(ctx context.Context, schemas []subjectSchema) error {
 	for _, one := range schemas {
-		if _, err := one.file.Register(ctx, s.schemas, one.subject); err != nil {
+		err := transient.RetryIf(ctx, isRegistryUnavailable, func() error {
+			_, err := one.file.Register(ctx, s.schemas, one.subject) // a repeated schema gets no new version
+			return err
+		})
+		if err != nil {
 			return fmt.Errorf("--schema %s=%s: %w", one.subject, one.file.Name, err)
 		}
 	}
 	return nil
+}
+
+// isRegistryUnavailable reports whether the registry has failed because it could not read or write its topic.
+func isRegistryUnavailable(err error) bool {
+	refusal, ok := errors.AsType[serde.Refusal](err)
+	return ok && refusal.Status == http.StatusInternalServerError
 }

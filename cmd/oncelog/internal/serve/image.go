@@ -13,7 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/transient"
 )
 
 // The defaults of serve --container. The directory is the one that Confluent's image uses, and a volume in Apache Kafka's.
@@ -146,12 +146,9 @@ const registrationTimeout = 30 * time.Second
 func createTopics(ctx context.Context, b *broker.Broker, topics []broker.NewTopic, several bool) error {
 	ctx, cancel := context.WithTimeout(ctx, registrationTimeout)
 	defer cancel()
+	lacksBrokers := func(err error) bool { return several && errors.Is(err, kerr.InvalidReplicationFactor) }
 	for _, t := range topics {
-		err := b.EnsureNewTopic(ctx, t)
-		for errors.Is(err, kerr.InvalidReplicationFactor) && several && sleep.For(ctx, 100*time.Millisecond) {
-			err = b.EnsureNewTopic(ctx, t)
-		}
-		if err != nil {
+		if err := transient.RetryIf(ctx, lacksBrokers, func() error { return b.EnsureNewTopic(ctx, t) }); err != nil {
 			return fmt.Errorf("create topic %s: %w", t.Name, err)
 		}
 	}
