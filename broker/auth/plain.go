@@ -85,6 +85,10 @@ func OwnLogin(s Settings, mechanism string) (user, password string) {
 // user name and password for mechanism. It is an error if these are not set.
 func NodeSecret(s Settings, mechanism string) ([]byte, error) {
 	user, password := OwnLogin(s, mechanism)
+	if (user == "" || password == "") && mechanism == "" {
+		return nil, errors.New("set sasl.mechanism.inter.broker.protocol to the mechanism with which brokers log in to each other, " +
+			"such as PLAIN, and put username= and password= in its sasl.jaas.config")
+	}
 	if user == "" || password == "" {
 		return nil, fmt.Errorf("%s%s.sasl.jaas.config must have username= and password=, which brokers show each other (the mechanism is that of sasl.mechanism.inter.broker.protocol)", s.prefix, strings.ToLower(mechanism))
 	}

@@ -146,7 +146,11 @@ func (f *failures) log(t testing.TB, since time.Time, overlapped bool) {
 		return
 	}
 	q := explain.WithNamed(explain.Query{Since: since}, &f.named)
+	q.Events = func(context.Context) ([]event.Event, []string, error) { return s.clientEvents(), nil, nil }
 	summary, err := explain.SummarizeRing(context.Background(), s.reach(), s.Events(), q)
+	if reason := s.ownRefusal(since); reason != "" {
+		t.Log("oncelog: the broker refuses the client of brokertest, which has the listener's own certificate or username=: " + reason)
+	}
 	if err != nil {
 		t.Log("oncelog cannot explain this failure:", err)
 		return

@@ -3,7 +3,6 @@ package brokertest
 import (
 	"context"
 	"errors"
-	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -78,6 +77,7 @@ type faults struct {
 	atKill atomic.Int64           // the clients' progress at that time
 	reads  await.Reads
 
+	logins   ownLogins
 	failures failures
 }
 
@@ -159,26 +159,4 @@ func (f *faults) close() error {
 		return errors.Join(f.endBrokerFaults(), p.Close())
 	}
 	return nil
-}
-
-// dialOwn opens a connection that no fault rule affects.
-func (s *Server) dialOwn(ctx context.Context, network, address string) (net.Conn, error) {
-	c, err := s.Dial(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	local := c.LocalAddr().String()
-	s.faults.own.Store(local, true)
-	return &ownConn{c, func() { s.faults.own.Delete(local) }}, nil
-}
-
-// An ownConn is a connection of dialOwn.
-type ownConn struct {
-	net.Conn
-	forget func()
-}
-
-func (c *ownConn) Close() error {
-	c.forget()
-	return c.Conn.Close()
 }

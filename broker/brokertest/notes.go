@@ -76,6 +76,7 @@ func (f *faults) progress() int64 {
 func (f *faults) noteKill() {
 	switch s := f.killed.Swap(nil); {
 	case s == nil:
+	case plaintextPort(s.properties) == "": // only a tap sees the requests of clients
 	case !f.used.Load():
 		s.note("killing a broker has tested nothing: no client has ever connected to this cluster. Check that the service uses its addresses")
 	case f.progress() == f.atKill.Load():

@@ -80,18 +80,12 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	return ready.Replace(ctx, s.current(), s.reach()...)
 }
 
-// reach returns the options for a client that no fault rule affects. In a cluster, it also works while this broker is down.
-func (s *Server) reach() []kgo.Opt {
-	seeds := append([]string{s.Address()}, s.faults.founders...)
-	return []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(s.dialOwn)}
-}
-
 func (s *Server) await(wait func(*await.Cluster) error) error {
 	client, err := kgo.NewClient(append(logread.ClientOptions(), append(s.reach(), kgo.ClientID(await.ClientID))...)...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	events := func(context.Context) []event.Event { return s.Events().Kept() }
+	events := func(context.Context) []event.Event { return s.clientEvents() }
 	return wait(&await.Cluster{Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads})
 }

@@ -82,6 +82,8 @@ func (c *RawConn) Explain(err error, security string) error {
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), oserr.IsReset(err):
 		return net.ErrClosed
+	case errors.Is(err, io.ErrClosedPipe), oserr.IsBrokenPipe(err): // it has left before the broker's part of the handshake
+		return net.ErrClosed
 	case errors.As(err, new(tls.RecordHeaderError)):
 		_, _ = c.Write(append(slices.Clone(fatalAlert), internalError)) // as Java does; some clients recognize it
 		return c.missingTLS(security)

@@ -5,6 +5,7 @@
 //	endpoint.go        holds the TLS and SASL configuration of each listener; token_keys.go fetches the keys for OAuth
 //	tls.go             performs the TLS handshake
 //	sasl.go            runs the SASL login; http_login.go checks the same credentials in an HTTP request
+//	sasl_brokertest.go admits the clients of package brokertest
 //	failures.go        reports why a client cannot use its connection
 //	conn.go            serves requests and writes responses, in one goroutine per connection
 //	conn_read.go       reads a request, within the limits of time and memory

@@ -105,7 +105,7 @@ func (l *login) fail(code *kerr.Error, err error) {
 //
 // Errors: UNSUPPORTED_SASL_MECHANISM.
 func (l *login) Begin(mechanism string, version int16) error {
-	exchange, ok := l.endpoint.sasl.Load().Begin(mechanism)
+	exchange, ok := l.endpoint.beginExchange(mechanism)
 	if !ok {
 		l.mechanism = protocol.Shorten(mechanism, kafkaerr.MaxShownName)
 		err := kafkaerr.New(kerr.UnsupportedSaslMechanism, "Unsupported SASL mechanism %s", l.mechanism)

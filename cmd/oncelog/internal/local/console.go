@@ -2,19 +2,11 @@ package local
 
 import (
 	"cmp"
-	"context"
-	"crypto/tls"
-	"errors"
-	"fmt"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/await"
@@ -24,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
+	"github.com/oncelog/oncelog/internal/ownclient"
 )
 
 // Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
@@ -104,38 +97,11 @@ func (i inside) Address(node int32) string {
 // listener, for the given client credentials.
 func AccessFor(as auth.Client) (access demo.Access) {
 	if as.TLS != nil {
-		access.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: as.TLS}).DialContext
+		access.Dial = ownclient.WithTLS(new(net.Dialer).DialContext, as.TLS)
 	}
-	switch {
-	case as.Mechanism == "":
-	case as.User == "":
-		access.Login = missingLogin(as.Mechanism)
-	case as.Mechanism == auth.ScramSHA256:
-		access.Login = scram.Auth{User: as.User, Pass: as.Password}.AsSha256Mechanism()
-	case as.Mechanism == auth.ScramSHA512:
-		access.Login = scram.Auth{User: as.User, Pass: as.Password}.AsSha512Mechanism()
-	default:
-		access.Login = plain.Auth{User: as.User, Pass: as.Password}.AsMechanism()
-	}
+	access.Login = ownclient.Login(as.Mechanism, as.User, as.Password)
 	return access
 }
-
-// A missingLogin is a SASL mechanism for which the broker has no user of its own. Authentication fails with an error
-// that names the setting.
-type missingLogin string
-
-func (m missingLogin) Name() string { return string(m) }
-
-func (m missingLogin) Authenticate(context.Context, string) (sasl.Session, []byte, error) {
-	const problem = "the broker has no user with which it can log in to its first listener"
-	if m == auth.OAuthBearer {
-		return nil, nil, errors.New(problem + ": enable PLAIN or SCRAM there too, with username= and password= in its sasl.jaas.config")
-	}
-	return nil, nil, fmt.Errorf("%s: add username= and password= of one of its users to listener.name.NAME.%s.sasl.jaas.config",
-		problem, strings.ToLower(string(m)))
-}
-
-const dialTime = 10 * time.Second
 
 // ResetTime is the timeout for a reset, which first restarts the brokers that a fault has killed.
 const ResetTime = 30 * time.Second
