@@ -35,6 +35,7 @@ var layers = map[string][]string{
 	"internal/notes":           {"protocol"},
 	"internal/transient":       {"protocol/sleep"},
 	"internal/phrase":          {"protocol/spelling"},
+	"internal/checkers":        {"protocol/lazy"},
 	"internal/library":         {"protocol/lazy"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
 	"replication/transport":    {"protocol", "replication/transport"},
@@ -297,6 +298,9 @@ func TestImportsPointDown(t *testing.T) {
 			continue
 		}
 		if target == "internal/printed" && (under(dir, "conformance") || under(dir, "cmd")) { // it imports nothing
+			continue
+		}
+		if target == "internal/checkers" && (under(dir, "conformance") || under(dir, "broker")) { // it has only names
 			continue
 		}
 		if slices.Contains([]string{"internal/manual", "internal/shell", "internal/phrase", "internal/apiname"}, target) { // for any message

@@ -5,10 +5,12 @@ import (
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/internal/checkers"
 )
 
 // wholeClient is the client id of full kgo clients, which choose their own requests.
-const wholeClient = "oncelog-conformance-client"
+const wholeClient = checkers.SuiteClient
 
 // client returns a full kgo client for the target, which is closed when the case ends.
 func (t *T) client(opts ...kgo.Opt) *kgo.Client {

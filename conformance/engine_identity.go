@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/checkers"
 )
 
 // suiteClient is the default client id of the suite's requests.
-const suiteClient = "oncelog-conformance"
+const suiteClient = checkers.Suite
 
 // An identity holds the dialer, TLS settings, login and client id with which connections are opened.
 type identity struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/internal/checkers"
 )
 
 // Parameters of CompareAcks.
@@ -234,7 +235,8 @@ func (b *acksTrial) compare(ctx context.Context, p *ackedProducer) (AcksResult, 
 // everything committed, even if followers were briefly behind.
 func (b *acksTrial) read(ctx context.Context, partition int32) (map[string]bool, error) {
 	start := map[string]map[int32]kgo.Offset{b.topic: {partition: kgo.NewOffset().AtStart()}}
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.ConsumePartitions(start), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.ClientID(checkers.Verify),
+		kgo.ConsumePartitions(start), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		return nil, err
 	}
@@ -271,7 +273,7 @@ type ackedProducer struct {
 func newAckedProducer(bootstrap []string, topic string, partition int32, acks, name string) (*ackedProducer, error) {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(bootstrap...), kgo.MetadataMinAge(20 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(20),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(20), kgo.ClientID(checkers.Verify),
 	}
 	if acks == "1" {
 		options = append(options, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())

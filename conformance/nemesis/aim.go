@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/checkers"
 )
 
 // requestTimeout limits how long a nemesis retries an admin request, such as the search for a victim.
@@ -186,6 +188,6 @@ func retry(ctx context.Context, do func(context.Context) error) error {
 
 // newClient returns a Kafka client with short backoffs and metadata ages, so that it notices changes quickly.
 func newClient(bootstrap []string) (*kgo.Client, error) {
-	return kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.MetadataMinAge(20*time.Millisecond),
+	return kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ClientID(checkers.Verify), kgo.MetadataMinAge(20*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }), kgo.RetryTimeout(3*time.Second))
 }

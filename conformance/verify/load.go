@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/internal/clientstyle"
 )
 
@@ -217,7 +218,7 @@ func (l *Load) client(options ...kgo.Opt) (*kgo.Client, error) {
 
 func (l *Load) baseOptions() []kgo.Opt {
 	options := []kgo.Opt{
-		kgo.SeedBrokers(l.options.Brokers...),
+		kgo.SeedBrokers(l.options.Brokers...), kgo.ClientID(checkers.Verify),
 		kgo.RetryBackoffFn(func(int) time.Duration { return l.pause(20 * time.Millisecond) }),
 		kgo.RequestRetries(1000), kgo.RetryTimeout(10 * time.Second), kgo.MetadataMinAge(20 * time.Millisecond),
 		kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/internal/checkers"
 )
 
 // sharers is the number of workers in the share group.
@@ -134,7 +135,8 @@ func (l *Load) share(slow bool) func(ctx context.Context, process string) error 
 		return l.sessions(ctx, process, func(name string, sess *clientSession) error {
 			sess.shares = true
 			w := &worker{Load: l, sess: sess, slow: slow, random: l.random(name), results: map[partition]*ackResult{}}
-			client, err := l.clientOf(sess, kgo.ClientID(name), kgo.ShareGroup(l.names.shared), kgo.ConsumeTopics(l.names.topics...),
+			clientID := checkers.VerifyWorker(name)
+			client, err := l.clientOf(sess, kgo.ClientID(clientID), kgo.ShareGroup(l.names.shared), kgo.ConsumeTopics(l.names.topics...),
 				kgo.MaxConcurrentFetches(0), kgo.ShareMaxRecords(50), kgo.ConnIdleTimeout(10*time.Minute),
 				kgo.FetchMaxWait(min(l.pause(idleWait), l.options.Lock/5)),
 				kgo.WithHooks(w), kgo.ShareAckCallback(w.onAckResults))
@@ -147,7 +149,7 @@ func (l *Load) share(slow bool) func(ctx context.Context, process string) error 
 			if sess.body.Err() != nil && ctx.Err() == nil {
 				burying, cancel := context.WithTimeout(ctx, requestTimeout)
 				defer cancel()
-				_ = sharegroup.Bury(burying, admin, l.names.shared, name) // otherwise the group waits for its session to expire
+				_ = sharegroup.Bury(burying, admin, l.names.shared, clientID) // otherwise the group waits for its session to expire
 			}
 			return nil
 		})

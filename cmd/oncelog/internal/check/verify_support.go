@@ -12,6 +12,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/internal/checkers"
 )
 
 // neededBy lists the APIs of transactions and groups that a broker may lack, with the workloads that need each.
@@ -80,7 +81,7 @@ func checkWorkloadSupport(chosen []string, offers func(kmsg.Key) bool) error {
 
 // apiVersions returns the APIs and features that one of the brokers offers.
 func apiVersions(ctx context.Context, brokers []string) (*kmsg.ApiVersionsResponse, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RetryTimeout(dialTime))
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ClientID(checkers.Verify), kgo.RetryTimeout(dialTime))
 	if err != nil {
 		return nil, err
 	}
