@@ -22,11 +22,14 @@ func (n *node) queryGroups(ctx context.Context) error {
 	if err := kerr.ErrorForCode(listed.ErrorCode); err != nil {
 		return err
 	}
-	slices.SortFunc(listed.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return cmp.Compare(a.Group, b.Group) })
+	byID := func(a, b kmsg.ListGroupsResponseGroup) int { return cmp.Compare(a.Group, b.Group) }
+	slices.SortFunc(listed.Groups, byID)
 	n.allGroups = len(listed.Groups) <= n.limits.groups
 	if left := len(listed.Groups) - n.limits.groups; left > 0 {
 		n.failed = append(n.failed, fmt.Errorf("%d groups are not shown (limit: %d)", left, n.limits.groups))
-		listed.Groups = listed.Groups[:n.limits.groups]
+		ranked := byRank(listed.Groups, func(g kmsg.ListGroupsResponseGroup) rank { return groupRank(g.Group, g.GroupState) })
+		listed.Groups = ranked[:n.limits.groups]
+		slices.SortFunc(listed.Groups, byID)
 	}
 	if len(listed.Groups) == 0 {
 		return nil

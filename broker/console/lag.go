@@ -98,7 +98,7 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 	slices.SortStableFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	groups = slices.CompactFunc(groups, func(a, b Group) bool { return a.ID == b.ID }) // two brokers list a group while it moves
 	free := maxGroupPartitions
-	for _, g := range groups {
+	for _, g := range groupsByRank(groups) {
 		one := GroupOverview{Name: g.ID, Type: g.Type, State: g.State, Members: -1, Clients: g.Members}
 		if g.described {
 			one.Members = len(g.Members)
@@ -109,7 +109,7 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 		case g.code != 0:
 			one.Error = kerr.ErrorForCode(g.code).Error()
 		case free <= 0:
-			one.Error = fmt.Sprintf("the groups before it have reached the console's limit of %d partitions", maxGroupPartitions)
+			one.Error = fmt.Sprintf("other groups have reached the console's limit of %d partitions", maxGroupPartitions)
 		default:
 			one.Offsets = v.partitionsOf(&g, logs)
 			free -= len(one.Offsets)
@@ -117,6 +117,7 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 		one.summarize()
 		v.groups = append(v.groups, one)
 	}
+	slices.SortFunc(v.groups, func(a, b GroupOverview) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // partitionsOf returns the committed offset, lag and assigned clients of g for each partition of the topics in which it

@@ -123,7 +123,7 @@ func (n *node) queryProducers(ctx context.Context) error {
 				slices.SortFunc(p.ActiveProducers, func(a, b kmsg.DescribeProducersResponseTopicPartitionActiveProducer) int {
 					return cmp.Compare(b.LastTimestamp, a.LastTimestamp)
 				})
-				p.ActiveProducers = p.ActiveProducers[:maxProducers]
+				p.ActiveProducers = byRank(p.ActiveProducers, producerRank)[:maxProducers]
 				n.failed = append(n.failed, fmt.Errorf("%s-%d has %d more producers, which are not shown (limit: %d)",
 					t.Topic, p.Partition, left, maxProducers))
 			}
@@ -150,8 +150,11 @@ func (n *node) queryTransactions(ctx context.Context) error {
 		return err
 	}
 	if left := len(listed.TransactionStates) - maxTransactions; left > 0 {
-		n.failed = append(n.failed, fmt.Errorf("%d transactional ids are not shown (limit: %d)", left, maxTransactions))
-		listed.TransactionStates = listed.TransactionStates[:maxTransactions]
+		ranked := byRank(listed.TransactionStates, transactionRank)
+		if transactionRank(ranked[maxTransactions]) != finishedOfChecker { // each conformance run leaves hundreds of these
+			n.failed = append(n.failed, fmt.Errorf("%d transactional ids are not shown (limit: %d)", left, maxTransactions))
+		}
+		listed.TransactionStates = ranked[:maxTransactions]
 	}
 	request := kmsg.NewPtrDescribeTransactionsRequest()
 	for _, t := range listed.TransactionStates {

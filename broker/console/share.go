@@ -89,7 +89,7 @@ func (v *view) addShareDeliveries(s *State) {
 		}
 	}
 	remaining := allDelivered
-	for _, g := range s.Groups {
+	for _, g := range groupsByRank(s.Groups) {
 		for i := range g.Offsets {
 			o := &g.Offsets[i]
 			p := partitions[o.TopicAndPart]

@@ -225,16 +225,7 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node) (all []
 	s.Topics = []Topic{}
 	known := map[place]*tail{}
 	total, left := 0, 0
-	slices.SortFunc(m.Topics, func(a, b kmsg.MetadataResponseTopic) int { // user topics come first
-		if a.IsInternal == b.IsInternal {
-			return cmp.Compare(nameOf(a), nameOf(b))
-		}
-		if a.IsInternal {
-			return 1
-		}
-		return -1
-	})
-	for _, t := range m.Topics {
+	for _, t := range topicsInOrder(m.Topics) {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("topic %s: %v", nameOf(t), err))
 			continue

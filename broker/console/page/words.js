@@ -6,6 +6,8 @@ export const range = (a, b) => a === b || b === undefined ? `${a}` : `${a}–${b
 export const partitionName = x => `${x.topic}-${x.partition}`
 // isInternal reports whether a topic is one of Kafka's own. The names of users' topics may begin with two underscores too.
 export const isInternal = topic => /^__(consumer_offsets|transaction_state|share_group_state|cluster_metadata)$/.test(topic)
+// isOfChecker reports whether a name looks like those of oncelog conformance and oncelog verify. Lists that are cut have them last.
+export const isOfChecker = name => /^oncelog-([0-9a-f]{8}|verify-[0-9a-f]+)-/.test(name)
 export const apiName = key => apis[key] ?? `API ${key}`
 export const errorName = code => errors[code]?.[0] ?? `error ${code}`
 export const errorMeaning = code => errors[code]?.[1] ?? ''

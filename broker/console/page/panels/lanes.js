@@ -2,7 +2,7 @@
 // Partition logs: a lane for each partition. Those with a problem come first, and the empty ones share one line.
 import { lessonOf, makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
-import { partitionName, plural } from '../words.js'
+import { isOfChecker, partitionName, plural } from '../words.js'
 import { boxesOf } from './batches.js'
 import { boxRow } from './boxes.js'
 import { sources } from './followers.js'
@@ -69,7 +69,7 @@ const isEmpty = (view, p) => view.isLed(p) && p.leo === 0 && view.lost(p).length
 
 /**
  * problemsFirst orders partitions: those with a problem and records, those with only a problem, the others of their topics, which may
- * have the original of a duplicate, and then the rest.
+ * have the original of a duplicate, and then the rest. The topics of oncelog's checks come last.
  * @param {View} view
  * @param {Log[]} partitions
  */
@@ -77,7 +77,8 @@ function problemsFirst(view, partitions) {
   const troubled = partitions.filter(p => hasProblem(view, p))
   const topics = new Set(troubled.map(p => p.topic))
   const withRecords = troubled.filter(p => p.batches.length > 0)
-  return [...new Set([...withRecords, ...troubled, ...partitions.filter(p => topics.has(p.topic)), ...partitions])]
+  const all = [...new Set([...withRecords, ...troubled, ...partitions.filter(p => topics.has(p.topic)), ...partitions])]
+  return all.sort((a, b) => Number(isOfChecker(a.topic)) - Number(isOfChecker(b.topic)))
 }
 
 /**

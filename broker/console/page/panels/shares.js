@@ -14,6 +14,7 @@ export function rowsOf(view, p) {
     const offset = g.offsets.find(o => o.topic === p.topic && o.partition === p.partition)
     return offset ? [{ group: g, offset }] : []
   })
+  reads.sort((a, b) => (b.group.members.length > 0) - (a.group.members.length > 0)) // the limit drops idle groups first
   return reads.slice(0, maxRows).map(({ group, offset }) => ({
     group, fates: fatesOf(offset, view.deliveries(group, p), p.batches[0].base, p.batches.at(-1).last),
   }))

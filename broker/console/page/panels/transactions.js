@@ -2,7 +2,7 @@
 import { h, s } from '../dom.js'
 import { look } from '../producers.js'
 import { command, reach } from '../reach.js'
-import { errorName, partitionName, plural } from '../words.js'
+import { errorName, isOfChecker, partitionName, plural } from '../words.js'
 
 const maxShown = 6
 const rank = t => t.state === 'Ongoing' || t.state.startsWith('Prepare') ? 1 : 0
@@ -17,12 +17,13 @@ const arrows = [['Empty', 'Ongoing'], ['Ongoing', 'PrepareCommit'], ['Ongoing', 
 const wide = 108, high = 24, step = 128, rowStep = 34
 
 export function transactions(view) {
-  const all = [...view.state.transactions].sort((a, b) => rank(b) - rank(a) || b.started_ms - a.started_ms)
+  const all = [...view.state.transactions]
+    .sort((a, b) => rank(b) - rank(a) || isOfChecker(a.id) - isOfChecker(b.id) || b.started_ms - a.started_ms)
   if (all.length === 0 && view.isUnread('__transaction_state')) return h('p', { class: 'note' }, 'The transactional ids are not known.')
   if (all.length === 0) return h('p', { class: 'soft' }, 'No transactional id yet. ', howTo(view)[reach(view.store)])
   return [
     all.slice(0, maxShown).map(t => one(view, t)),
-    all.length > maxShown && h('p', { class: 'soft' }, `${plural(all.length - maxShown, 'older id')} not shown.`),
+    all.length > maxShown && h('p', { class: 'soft' }, `${plural(all.length - maxShown, 'more id')} not shown.`),
   ]
 }
 
