@@ -59,7 +59,11 @@ type Scope struct {
 	Topics []string
 	Group  string // also leaves out the topics that it has not used
 	Named  *Named // may be nil
+	// Omits reports whether a topic or a group gets no line. It may be nil.
+	Omits func(name string) bool
 }
+
+func (s Scope) omits(name string) bool { return s.Omits != nil && s.Omits(name) }
 
 // A Kind is the kind of thing that a Line is about.
 type Kind int

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/broker/internal/readers"
+	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -86,9 +87,21 @@ func (p *period) mayBeEarlierMember(r *reading, all map[[2]string]*reading) bool
 	return false
 }
 
-// readerLines returns a line for each reader.
+// omitsReader reports whether the scope omits the group of r or, for a client of oncelog's checks without a group, all its topics.
+func (p *period) omitsReader(r *reading) bool {
+	if r.group != "" {
+		return p.omits(r.group)
+	}
+	isShown := func(topic string) bool { return !p.omits(topic) }
+	return checkers.OfClient(r.client) != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(r.topics)), isShown)
+}
+
+// readerLines returns a line for each reader that the scope does not omit.
 func (p *period) readerLines(all []*reading) (lines []Line) {
 	for _, r := range all {
+		if p.omitsReader(r) {
+			continue
+		}
 		subject, done := groupSubject(r.group), ""
 		switch {
 		case r.isShareGroup():

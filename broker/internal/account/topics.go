@@ -108,7 +108,7 @@ func (p *period) topicLines(all []*writes) (lines []Line) {
 	var empty, unknown []string
 	for _, w := range all {
 		switch {
-		case p.hidden[w.topic] != nil:
+		case p.hidden[w.topic] != nil, p.omits(w.topic):
 		case w.first != 0:
 			lines = append(lines, Line{AboutTopic, topicSubject(w.topic), w.text(p.hasChanges), w.span})
 		case w.exact:

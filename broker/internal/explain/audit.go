@@ -161,8 +161,9 @@ func (a *Audit) findGaps(ends kadm.ListedOffsets, err error) {
 
 // findDeletedSuspects adds a gap if a topic that q selects was deleted after a write that its client may have repeated.
 func (a *Audit) findDeletedSuspects(q Query, existing kadm.TopicDetails) {
+	omitted := q.within(a.history).omitsName
 	for _, b := range slices.Backward(history.After(a.history.Batches, a.history.LastReset())) {
-		if existing.Has(b.Topic) || b.ProducerID >= 0 && b.Transaction == nil || !q.selects(b.Event.Event) {
+		if existing.Has(b.Topic) || b.ProducerID >= 0 && b.Transaction == nil || !q.selects(b.Event.Event) || omitted(b.Topic) {
 			continue
 		}
 		if reason, _ := retryReasonOf(b); reason != "" {

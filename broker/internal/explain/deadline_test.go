@@ -64,3 +64,17 @@ func TestTheTopicWithTheNewestFetchIsCheckedFirst(t *testing.T) {
 		t.Errorf("want the repeat in orders, and a sentence about the rest: %v, %q", found, unknown)
 	}
 }
+
+func TestRangesThatWereNotTrimmedShareOneSentence(t *testing.T) {
+	h := fetchHistories{topics: map[string]*logread.FetchHistory{"orders": {}}}
+	for partition := range int32(57) {
+		p := h.topics["orders"].Partition(partition)
+		p.Ranges = append(p.Ranges, logread.FetchEntry{Client: "app", End: 1}, logread.FetchEntry{Client: "app", End: 1})
+	}
+	candidates, _ := h.candidates(history.New(nil), func(*event.Event) bool { return true })
+	found, unknown := explainNewest(t.Context(), candidates, func(*candidate) error { return errTimeLimit }, 100)
+	want := []string{"The offsets of orders-0, orders-1, orders-10 and 54 more may hold only markers: the time limit was reached."}
+	if len(found) != 57 || !slices.Equal(unknown, want) {
+		t.Errorf("%d problems, and %q", len(found), unknown)
+	}
+}

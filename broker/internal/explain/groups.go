@@ -86,7 +86,7 @@ func (s *Summary) addGroups(ctx context.Context, client *kgo.Client, x *diagnosi
 		}
 	}
 	if q.Group == "" && q.Client == "" {
-		s.addOldestOpen(ctx, client, q.Topic, active)
+		s.addOldestOpen(ctx, client, q, active)
 	}
 }
 
@@ -107,7 +107,7 @@ func (s *Summary) diagnoseSelected(
 		if err != nil {
 			s.Unknown = append(s.Unknown, unknownProgress("some groups", err))
 		}
-		groups = currentGroups(listed, active)
+		groups = slices.DeleteFunc(currentGroups(listed, active), q.omitsName)
 	}
 	found, unknown := diagnose(ctx, x, groups, q.Topic)
 	s.Unknown = append(s.Unknown, unknown...)
@@ -116,12 +116,12 @@ func (s *Summary) diagnoseSelected(
 }
 
 // addOldestOpen adds the line of OldestOpen. It has its own time, which many groups cannot use up.
-func (s *Summary) addOldestOpen(ctx context.Context, client *kgo.Client, topic string, active *history.Activity) {
+func (s *Summary) addOldestOpen(ctx context.Context, client *kgo.Client, q Query, active *history.Activity) {
 	ctx, cancel := step(ctx, answerTime)
 	defer cancel()
 	var text, do string
 	err := withinLimit(ctx, func() (err error) {
-		text, do, err = OldestOpen(ctx, kadm.NewClient(client), topic, active)
+		text, do, err = OldestOpen(ctx, kadm.NewClient(client), q, active)
 		return err
 	})
 	if err != nil {

@@ -169,13 +169,13 @@ func howToExplain(id string) string {
 	return "oncelog txn explain " + shell.Argument(id) + " shows when the transaction times out"
 }
 
-// OldestOpen returns a line on the oldest open transaction in a topic, or in all topics if topic is empty, and the advice.
+// OldestOpen returns a line on the oldest open transaction in q.Topic, or in all topics if that is empty, and the advice.
 // It returns "" if there is none in a partition of active. With an error, the line is about the transactions that could be checked.
-func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *history.Activity) (text, do string, err error) {
+func OldestOpen(ctx context.Context, admin *kadm.Client, q Query, active *history.Activity) (text, do string, err error) {
 	topics, err := admin.ListTopics(ctx)
 	var written kadm.TopicsSet
 	topics.EachPartition(func(p kadm.PartitionDetail) {
-		if (topic == "" || p.Topic == topic) && active.HasPartition(partitionID(p.Topic, p.Partition)) {
+		if (q.Topic == "" || p.Topic == q.Topic) && active.HasPartition(partitionID(p.Topic, p.Partition)) {
 			written.Add(p.Topic, p.Partition)
 		}
 	})
@@ -183,6 +183,7 @@ func OldestOpen(ctx context.Context, admin *kadm.Client, topic string, active *h
 		return "", "", err
 	}
 	open, err := OpenTransactions(ctx, admin, written)
+	open = slices.DeleteFunc(open, func(t OpenTransaction) bool { return q.omitsName(t.ID) }) // one that hangs has no id, and stays
 	if len(open) == 0 {
 		return "", "", err
 	}

@@ -129,7 +129,7 @@ func TestTheOldestOpenTransactionIsNamedWithoutAGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
 		oldest := func(topic string) string {
-			text, do, err := explain.OldestOpen(t.Context(), kadm.NewClient(s.client("asks")), topic, nil)
+			text, do, err := explain.OldestOpen(t.Context(), kadm.NewClient(s.client("asks")), explain.Query{Topic: topic}, nil)
 			s.must(err)
 			return text + do
 		}

@@ -20,21 +20,29 @@ type Query struct {
 	ProducerID                            *int64
 	Since                                 time.Time
 
-	named *account.Named // see WithNamed
+	named    *account.Named    // see WithNamed
+	checkers *history.Checkers // see within
 
 	// Events returns the brokers' events, oldest first, and a sentence for each broker whose events are missing.
 	Events func(context.Context) (all []event.Event, missing []string, err error)
 }
 
-// selects reports whether q selects the problem of an event. The page's own requests count only if q names their client id.
-func (q Query) selects(e *event.Event) bool {
+// selects reports whether q selects the problem of an event.
+func (q Query) selects(e *event.Event) bool { return q.matches(e) && !q.omits(e) }
+
+// matches reports whether e has the names and the time of q. The page's own requests count only if q names their client id.
+func (q Query) matches(e *event.Event) bool {
 	if e.Client == console.ClientID && q.Client == "" {
 		return false
 	}
 	if time.Unix(0, e.At).Before(q.Since) {
 		return false
 	}
-	for _, name := range [][2]string{{q.Topic, e.Topic}, {q.Client, e.Client}, {q.Group, e.Group}, {q.TransactionalID, e.TransactionalID}} {
+	client := e.Client
+	if q.Client != "" && q.Client == history.CheckerOf(e) { // the id stands for all clients of its command, and for their timeouts
+		client = q.Client
+	}
+	for _, name := range [][2]string{{q.Topic, e.Topic}, {q.Client, client}, {q.Group, e.Group}, {q.TransactionalID, e.TransactionalID}} {
 		if want, got := name[0], name[1]; want != "" && want != got {
 			return false
 		}
@@ -49,10 +57,14 @@ func Problems(ctx context.Context, client *kgo.Client, q Query, limit int) (foun
 	if err != nil {
 		return nil, nil, err
 	}
-	q.Since = a.history.SinceClear(q.Since)
+	q = q.within(a.history)
 	reading, unknown := ReadingProblems(ctx, client, q, a.history, a.covered(q.selects), limit)
 	found = a.newest(q.selects, rejections(a.history, q.selects), limit)
-	return reword(a.history, mostUrgent(append(found, reading...), limit)), append(unknown, a.notes()...), nil
+	unknown = append(unknown, a.notes()...)
+	if omission := q.omission(a.history); omission != "" {
+		unknown = append(unknown, omission)
+	}
+	return reword(a.history, mostUrgent(append(found, reading...), limit)), unknown, nil
 }
 
 // Summarize returns all problems since the last clear that q selects, ranked and grouped for a person to read.
@@ -62,9 +74,10 @@ func Summarize(ctx context.Context, client *kgo.Client, q Query) (*Summary, erro
 		return nil, err
 	}
 	scope := q.scope()
-	q.Since = a.history.SinceClear(q.Since)
+	q = q.within(a.history)
+	scope.Omits = q.omitsName
 	s := summarize(ctx, client, q, a)
-	s.Unknown = slices.Concat(s.Unknown, a.notes())
+	s.Unknown, s.omission = slices.Concat(s.Unknown, a.notes()), q.omission(a.history)
 	if e := a.history.WritesSince(); e != nil {
 		s.Since = a.history.SinceClear(time.Unix(0, e.At))
 	}

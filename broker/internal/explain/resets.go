@@ -30,12 +30,15 @@ func (a *Audit) survivedReset(r *history.Rejection) bool {
 // These limit the memory of a Warner.
 const maxWatchedGroups, maxWatchedClients = 1000, 10_000
 
-// A Warner is like Warning for a sequence of events, but does not blame consumers whose group a reset has deleted.
+// A Warner is like Warning for a sequence of events, but does not blame consumers whose group a reset has deleted. It also
+// omits the mistakes that oncelog conformance and oncelog verify make on purpose.
 type Warner struct {
 	shrunk    map[string]bool    // the groups that have lost a member since the last reset; nil if there was no reset
 	fences    map[[2]int64]Cause // by the producer id and the epoch that was fenced
 	dismissed map[string]int64   // when a fault rule has sent UNKNOWN_MEMBER_ID to each member that has not committed since
 	libraries history.Libraries
+	checkers  history.Checkers
+	held      []heldWarning // the newest last
 }
 
 // Warning returns the warning for the next event, in the words of its client's library.
@@ -65,7 +68,7 @@ func (w *Warner) Warning(e *event.Event) (cause, do string) {
 	if do != "" {
 		do = w.libraries.Of(e).Reword(do)
 	}
-	return cause, do
+	return w.unlessDeliberate(e, cause, do)
 }
 
 // followsDismissal reports whether e is the timeout of a member to which a fault rule has sent UNKNOWN_MEMBER_ID. It must see all events.

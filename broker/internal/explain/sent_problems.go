@@ -89,22 +89,37 @@ func ReadingProblems(
 	checking, cancel := step(ctx, answerTime)
 	defer cancel()
 	candidates, unknown := histories.candidatesWithin(checking, all, wanted)
+	trim := func(c *candidate) error {
+		return withinLimit(checking, func() error { return c.trim(checking, client, topics[c.in.topic]) })
+	}
+	found, untrimmed := explainNewest(ctx, candidates, trim, limit)
+	return found, append(unknown, untrimmed...)
+}
+
+// explainNewest explains the newest candidates, at most limit, that have offsets left after trim. unknown has one sentence for each
+// reason why trim has failed, and one if older candidates were not checked.
+func explainNewest(
+	ctx context.Context, candidates []*candidate, trim func(*candidate) error, limit int,
+) (found []Explanation, unknown []string) {
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.subject.At, a.subject.At) })
+	untrimmed := map[string][]string{} // partitions, by the reason
 	for i, c := range candidates {
 		if len(found) >= limit {
 			break
 		}
 		if i-len(found) == maxEmptyRanges || ctx.Err() != nil {
-			return found, append(unknown, "Older ranges that consumers were sent again or have skipped were not checked.")
+			unknown = append(unknown, "Older ranges that consumers were sent again or have skipped were not checked.")
+			break
 		}
-		if err := withinLimit(checking, func() error { return c.trim(checking, client, topics[c.in.topic]) }); err != nil {
-			unknown = append(unknown, fmt.Sprintf("The offsets of %s may hold only markers: %v.", c.subject.Place(), progress.Plain(err)))
+		if err := trim(c); err != nil {
+			why := fmt.Sprint(progress.Plain(err))
+			untrimmed[why] = append(untrimmed[why], c.subject.Place())
 		}
 		if c.First < c.End {
 			found = append(found, c.explain())
 		}
 	}
-	return found, unknown
+	return found, append(unknown, describeByReason("The offsets of %s may hold only markers: %s.", untrimmed)...)
 }
 
 // covered narrows wanted to the time that the events of a cover. The history of fetches is read after them, so it can have newer
@@ -200,12 +215,16 @@ func mismatchesOf(
 }
 
 // describeGaps returns a sentence for each reason why the history of some topics is not complete.
-func describeGaps(gaps map[string][]string) (unknown []string) {
-	for _, why := range slices.Sorted(maps.Keys(gaps)) {
-		names := firstNames(slices.Compact(slices.Sorted(slices.Values(gaps[why]))))
-		unknown = append(unknown, fmt.Sprintf("For some records of %s, it is not known whether they were sent again or skipped: %s.", names, why))
+func describeGaps(gaps map[string][]string) []string {
+	return describeByReason("For some records of %s, it is not known whether they were sent again or skipped: %s.", gaps)
+}
+
+// describeByReason returns a sentence for each reason in names. format takes the first names, and then the reason.
+func describeByReason(format string, names map[string][]string) (sentences []string) {
+	for _, why := range slices.Sorted(maps.Keys(names)) {
+		sentences = append(sentences, fmt.Sprintf(format, firstNames(slices.Compact(slices.Sorted(slices.Values(names[why])))), why))
 	}
-	return unknown
+	return sentences
 }
 
 // firstNames lists the first three names, and counts the others.

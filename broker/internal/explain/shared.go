@@ -63,9 +63,10 @@ func SummarizeEvents(events []event.Event, partial bool, q Query, unreachable er
 	a := audit(history.New(events), func(string) bool { return true }, func([]*write) error { return unreachable })
 	a.until = time.Now().UnixNano()
 	scope := q.scope()
-	q.Since = a.history.SinceClear(q.Since)
+	q = q.within(a.history)
+	scope.Omits = q.omitsName
 	s := rank(a, q.selects, nil, []string{fmt.Sprintf("Only the brokers' events were checked: %v.", unreachable)})
-	s.account = account.Of(account.Sources{History: a.history, Partial: partial}, scope)
+	s.account, s.omission = account.Of(account.Sources{History: a.history, Partial: partial}, scope), q.omission(a.history)
 	for _, o := range a.history.Outages() {
 		if o.End == nil && o.Cause != nil && o.Cause.End == nil {
 			s.keptDown = append(s.keptDown, fmt.Sprintf("rule %s keeps broker %d down", protocol.Printable(o.Cause.Rule), o.Node))

@@ -99,8 +99,8 @@ type sending struct {
 	injected bool // a fault rule rejects it, with an error that has no message
 }
 
-func (s *stage) send(b sending) error {
-	s.t.Helper()
+// request returns the Produce request for b.
+func (b sending) request() *kmsg.ProduceRequest {
 	builder := record.NewBuilder(record.BuilderOptions{ProducerID: b.id, ProducerEpoch: b.epoch, BaseSequence: b.first, Transactional: b.txid != ""})
 	if b.at.IsZero() {
 		b.at = time.Now()
@@ -124,10 +124,15 @@ func (s *stage) send(b sending) error {
 	}
 	t.Partitions = append(t.Partitions, p)
 	r.Topics = append(r.Topics, t)
+	return r
+}
+
+func (s *stage) send(b sending) error {
+	s.t.Helper()
 	if b.client == "" {
 		b.client = "app"
 	}
-	got := ask[*kmsg.ProduceResponse](s, b.client, max(b.node, 1), r).Topics[0].Partitions[0]
+	got := ask[*kmsg.ProduceResponse](s, b.client, max(b.node, 1), b.request()).Topics[0].Partitions[0]
 	if got.ErrorCode != 0 && !b.injected && (got.ErrorMessage == nil || *got.ErrorMessage == "") {
 		s.t.Errorf("code %d has no message", got.ErrorCode)
 	}

@@ -34,6 +34,7 @@ type Summary struct {
 	retries  []retry         // the records that were sent again and again, unless an entry names them as stuck
 	facts    []string        // the part of Present that a failed test prints, without advice
 	account  account.Account // nil if an entry has the cause; see hasCause
+	omission string          // see Query.omission
 	keptDown []string        // set only by SummarizeEvents
 }
 
@@ -179,6 +180,9 @@ func (s *Summary) text(limit int) string {
 	}
 	if line := habitsLine(s.habitual); line != "" {
 		lines = append(lines, line)
+	}
+	if s.omission != "" {
+		lines = append(lines, s.omission)
 	}
 	if len(lines) > 0 {
 		blocks = append(blocks, strings.Join(lines, "\n")+"\n")

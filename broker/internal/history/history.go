@@ -17,6 +17,7 @@
 //	creations.go     the clients that gave up after they had created a topic
 //	activity.go      which topics and groups were used since some time
 //	aside.go         the events of the strict mode and of the schema registry
+//	checkers.go      which events only oncelog conformance and oncelog verify have caused
 //	libraries.go     the library of each client
 //	period.go        the faults and outages, and how far the events reach back
 //	stalls.go        when they can have kept a producer waiting

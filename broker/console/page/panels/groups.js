@@ -12,8 +12,8 @@ const maxWaits = 8 // sentences per group
 // groups draws the chosen group first, and then those with the most members. Those of an application precede those of oncelog's checks.
 export function groups(view, chosen) {
   const rank = g => 2 * (g.members.length === 0) + isOfChecker(g.id)
-  const all = [...view.state.groups]
-    .sort((a, b) => (b.id === chosen) - (a.id === chosen) || rank(a) - rank(b) || b.members.length - a.members.length || (a.id < b.id ? -1 : 1))
+  const all = [...view.state.groups].sort((a, b) => (b.id === chosen) - (a.id === chosen) || rank(a) - rank(b) ||
+    b.members.length - a.members.length || (a.id < b.id ? -1 : 1))
   if (all.length === 0 && view.isUnread('__consumer_offsets')) return h('p', { class: 'note' }, 'The groups are not known.')
   if (all.length === 0) return h('p', { class: 'soft' }, 'No group yet. ', howTo(view)[reach(view.store)])
   return all.slice(0, maxGroups).map(g => h('div', { class: 'group', 'data-key': g.id, 'data-group': g.id },

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -26,6 +28,8 @@ type whyFlags struct {
 	topic, client, group, txid string
 	pid                        int64
 	limit                      int
+
+	hasCheckers bool // the events have requests of oncelog conformance or oncelog verify, whose rejections may be left out
 }
 
 // WhyCommand returns the command "oncelog why".
@@ -132,6 +136,7 @@ func (f *whyFlags) query(a *cli.App, client *kgo.Client) why.Query {
 			return nil, nil, a.OrAdvertised(ctx, err)
 		}
 		warnSilent(a, &f.events, &collected)
+		f.hasCheckers = slices.ContainsFunc(collected.Events, func(e event.Event) bool { return checkers.OfClient(e.Client) != "" })
 		return collected.Events, collected.Silent, nil
 	}
 	return q
@@ -261,7 +266,7 @@ func (f *whyFlags) nothingFound(s *why.Summary) []string {
 	lines := []string{"Found no record that the broker has lost or rejected, or that was stored twice after a failed or delayed request."}
 	if len(s.Unknown) > 0 {
 		lines[0] = "Found no problem, but not everything could be checked."
-	} else if len(s.Recovered) > 0 {
+	} else if len(s.Recovered) > 0 || f.hasCheckers {
 		lines[0] = "Found no record that the broker has lost, or that was stored twice after a failed or delayed request."
 	}
 	add := func(label string, texts ...string) {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/why"
+	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
@@ -113,14 +115,25 @@ func (l *troubleLog) add(t trouble) {
 	}
 }
 
+// provokedBySuite lists the messages of a broker for which the conformance suite has cases.
+var provokedBySuite = []string{
+	"dead letters of a share group were written without their keys and values",
+	"records of a share group were given up without dead letters",
+	"a client aborts a hanging transaction",
+}
+
 // withoutFailedLogins is a handler that omits the line that a broker logs for each failed attempt to log in to a Kafka listener,
-// because a troubleLog has one line for all attempts.
+// because a troubleLog has one line for all attempts. It also omits the lines that the conformance suite causes on purpose.
 type withoutFailedLogins struct{ slog.Handler }
 
 func (h withoutFailedLogins) Handle(ctx context.Context, r slog.Record) error {
 	for attribute := range r.Attrs {
 		// The schema registry's line has no mechanism, and no event.
 		if attribute.Key == "mechanism" && strings.HasPrefix(r.Message, "login failed") {
+			return nil
+		}
+		isName := attribute.Key == "group" || attribute.Key == "topic"
+		if isName && slices.Contains(provokedBySuite, r.Message) && checkers.OfName(attribute.Value.String()) == checkers.Suite {
 			return nil
 		}
 	}

@@ -1,0 +1,100 @@
+package explain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/checkers"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// This file leaves out the mistakes that oncelog conformance and oncelog verify make on purpose.
+
+// maxHeldWarnings limits the warnings about these mistakes that a Warner keeps, in case a rule has hit their requests.
+const maxHeldWarnings = 1000
+
+// within returns q for the events of h. It begins no earlier than the last clear. Unless it names a client, a topic, a group or a
+// producer, it leaves out the mistakes of the two commands.
+func (q Query) within(h *history.History) Query {
+	q.Since = h.SinceClear(q.Since)
+	if q.Topic+q.Client+q.Group+q.TransactionalID == "" && q.ProducerID == nil {
+		q.checkers = h.Checkers()
+	}
+	return q
+}
+
+// omits reports whether q leaves out the problem of e as a mistake on purpose.
+func (q Query) omits(e *event.Event) bool {
+	return q.checkers != nil && q.checkers.IsOwn(e) && !isBrokersFault(e)
+}
+
+// isBrokersFault reports whether a problem of e is none that the two commands cause: a stored batch that is lost or a duplicate, a
+// failure of the disk, or a missing dead letter outside the suite, which has cases for that.
+func isBrokersFault(e *event.Event) bool {
+	return e.Kind == event.Append || e.Code == kerr.KafkaStorageError.Code || isLostLetter(e) && history.CheckerOf(e) != checkers.Suite
+}
+
+// omitsName reports whether q leaves out what concerns only this topic, group or transactional id.
+func (q Query) omitsName(name string) bool { return q.checkers != nil && q.checkers.Owns(name) }
+
+// omission returns a sentence on the commands whose mistakes q leaves out of h, or "" if there are none.
+func (q Query) omission(h *history.History) string {
+	found := map[string]bool{}
+	for _, r := range h.Rejections {
+		if q.matches(r.Event.Event) && q.omits(r.Event.Event) {
+			found[history.CheckerOf(r.Event.Event)] = true
+		}
+	}
+	for _, f := range h.Fences {
+		if q.matches(f.Event.Event) && q.omits(f.Event.Event) {
+			found[history.CheckerOf(f.Event.Event)] = true
+		}
+	}
+	if len(found) == 0 {
+		return ""
+	}
+	ids := slices.Sorted(maps.Keys(found))
+	return fmt.Sprintf("Not shown: the deliberate mistakes of %s. Use --client %s to see them.",
+		strings.ReplaceAll(strings.Join(ids, " and "), "-", " "), strings.Join(ids, " or "))
+}
+
+// A heldWarning is the warning for a mistake on purpose.
+type heldWarning struct {
+	request   event.RequestID // zero for a timeout
+	txid      string          // of a timeout
+	cause, do string
+}
+
+// unlessDeliberate returns the given warning for e, unless e is a mistake on purpose. A fault is reported after its effect, so for a
+// fault it returns the warning that it has withheld from the same request, or from the timeout that the fault has forced.
+func (w *Warner) unlessDeliberate(e *event.Event, cause, do string) (string, string) {
+	w.checkers.Limit = maxWatchedClients
+	w.checkers.Add(e)
+	request, isOfRequest := e.RequestID()
+	if e.Kind == event.Fault && history.CheckerOf(e) != "" {
+		expires := e.State == string(fault.Expire) && e.TransactionalID != ""
+		isHit := func(h heldWarning) bool {
+			return isOfRequest && h.request == request || expires && h.txid == e.TransactionalID
+		}
+		if i := slices.IndexFunc(w.held, isHit); i >= 0 {
+			cause, do = w.held[i].cause, w.held[i].do
+			w.held = slices.Delete(w.held, i, i+1)
+		}
+		return cause, do
+	}
+	if cause == "" || !w.checkers.IsOwn(e) || isBrokersFault(e) {
+		return cause, do
+	}
+	held := heldWarning{request: request, cause: cause, do: do}
+	if !isOfRequest {
+		held.txid = e.TransactionalID
+	}
+	w.held = append(w.held[max(len(w.held)+1-maxHeldWarnings, 0):], held)
+	return "", ""
+}
