@@ -104,7 +104,8 @@ func (k listenerKind) secure(t *testing.T) secured {
 		s.addLogin(k)
 	}
 	if brokersCanLogIn := k.username || k.protocol == "SSL" && k.certificate != "other"; brokersCanLogIn {
-		s.properties["inter.broker.listener.name"], s.properties["sasl.mechanism.inter.broker.protocol"] = "PLAINTEXT", cmp.Or(k.mechanism, auth.Plain)
+		delete(s.properties, "inter.broker.listener.name")
+		s.properties["sasl.mechanism.inter.broker.protocol"] = cmp.Or(k.mechanism, auth.Plain)
 	}
 	return s
 }
