@@ -123,7 +123,7 @@ func (t *trial) missedTopic() string {
 		return ""
 	}
 	worked := traffic.any((*story.Line).HasRecords) || len(t.settings.Inputs) == 0 && traffic.any((*story.Line).Served)
-	if traffic.wrote() > 0 || !worked || t.baseline.isRepeated && len(t.cluster.created) == 0 {
+	if traffic.wrote() > 0 || !worked || t.baseline.repeats != nil && len(t.cluster.created) == 0 {
 		return ""
 	}
 	topic := "TOPIC"

@@ -27,7 +27,7 @@ func TestAMissingTopicIsNamed(t *testing.T) {
 	if _, advice := goesOn.whyNoEffects(new(plan.Learned)); !strings.Contains(advice, "--output TOPIC") {
 		t.Errorf("a program that goes on without its topic is told: %s", advice)
 	}
-	goesOn.baseline.isRepeated = true
+	goesOn.baseline.repeats = new(trial)
 	if _, advice := goesOn.whyNoEffects(new(plan.Learned)); strings.Contains(advice, "--output") {
 		t.Errorf("a program that has got its topic is told: %s", advice)
 	}

@@ -148,6 +148,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 	if err := s.learnResults(ctx, t, l); err != nil {
 		return nil, err
 	}
+	t.baseline.results = p.results
 	l.AtShutdown = p.writtenAtShutdown(l.Yields, t.settings.Outputs)
 	shown, err := t.clientHints()
 	if err != nil {

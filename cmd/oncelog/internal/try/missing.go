@@ -169,6 +169,26 @@ func (t *trial) moveAside(name string) error {
 	return err
 }
 
+func (s *session) lastDiscarded() *trial {
+	if len(s.discarded) == 0 {
+		return nil
+	}
+	return s.discarded[len(s.discarded)-1]
+}
+
+// matchesDiscarded reports whether yields, the results so far of the baseline run t, equal those of the run that it repeats,
+// which wrote to all its missing topics. That run has already waited in vain for more, so t need not.
+func (t *trial) matchesDiscarded(yields []judge.Yield) bool {
+	earlier := t.baseline.repeats
+	if earlier == nil || !sameResults(earlier.baseline.results, yields) {
+		return false
+	}
+	written := story.Written(earlier.cluster.traffic.story(), t.settings.Inputs)
+	hasResults := slices.ContainsFunc(yields, func(y judge.Yield) bool { return !y.IsEmpty() })
+	isUnwritten := func(topic string) bool { return !slices.Contains(written, topic) }
+	return hasResults && !slices.ContainsFunc(earlier.baseline.missing.names(), isUnwritten)
+}
+
 // discardedRemarks returns a sentence on why the baseline run was repeated, if it was.
 func (s *session) discardedRemarks() []string {
 	var topics []string

@@ -54,7 +54,8 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 			p.working, p.committed = traffic.story(), committed
 		}
 		polls := first && traffic.usedServiceWithin(t.settings.Quiet) // requests that name no record may be work
-		if len(t.programs) == 0 || !changed && !polls && (!open && t.isComplete(now) || traffic.quiet() >= t.settings.Patience()) {
+		done := !open && (t.isComplete(now) || committed && t.matchesDiscarded(now))
+		if len(t.programs) == 0 || !changed && !polls && (done || traffic.quiet() >= t.settings.Patience()) {
 			p.results = now
 			return p, nil
 		}

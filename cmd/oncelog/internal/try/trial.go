@@ -91,7 +91,8 @@ type baselineState struct {
 	ignoresReads bool                    // Learned.IgnoresReads
 	quota        *quota                  // nil without a backlog
 	missing      missingTopics
-	isRepeated   bool // it has the topics that an earlier baseline run has lacked
+	results      []judge.Yield // pace.results
+	repeats      *trial        // the discarded baseline run whose missing topics it has; nil if there is none
 }
 
 // A failureState records how the failure of a run went.

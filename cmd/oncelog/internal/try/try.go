@@ -224,7 +224,7 @@ func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
 		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
 		dir: s.Store.RunFolder(s.result.Try, n), phase: begins, forwarder: s.forwarder, schemas: s.schemas,
-		baseline: baselineState{advise: s.Advise, initial: s.initial, isRepeated: len(s.discarded) > 0},
+		baseline: baselineState{advise: s.Advise, initial: s.initial, repeats: s.lastDiscarded()},
 		slot:     firstSlot, hasBacklog: s.hasBacklog,
 	}
 }
