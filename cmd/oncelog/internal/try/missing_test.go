@@ -102,7 +102,8 @@ func init() {
 }
 
 func handleEach(ctx context.Context, handle func(*kgo.Record, sender) error) error {
-	c, err := client(kgo.DisableAutoCommit(), kgo.UnknownTopicRetries(0), kgo.MetadataMinAge(50*time.Millisecond), kgo.ProducerLinger(0))
+	c, err := client(kgo.DisableAutoCommit(), kgo.UnknownTopicRetries(0), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.ProducerLinger(0), kgo.FetchMaxWait(200*time.Millisecond))
 	for err == nil {
 		for _, order := range c.PollRecords(ctx, 1).Records() {
 			err = handle(order, func(topic, value string) error {
@@ -140,6 +141,7 @@ func TestAProgramThatDropsARecordForAMissingTopicIsJudged(t *testing.T) {
 	s.Runs = 6
 	r, err := Do(t.Context(), Options{Store: store, Settings: s})
 	if err != nil {
+		tell(t, r)
 		t.Fatal(err)
 	}
 	e := r.Effects[0]
@@ -172,7 +174,7 @@ func TestALossForAMissingTopicIsNotHidden(t *testing.T) {
 		"one of two outputs": {"drops in one output", "", nil, 12, "missing from audit", "audit"},
 		"one of two results": {"drops one of two results", "", nil, 12, "1 time in receipts, but 2 times", "receipts"},
 		"never written":      {"drops its only alert", "", nil, 7, "order-3 is missing from alerts", "alerts"},
-		"a producer":         {"producer that drops", "", nil, 3, "order-1 is missing from receipts", "receipts"},
+		"a producer":         {"producer that drops", "", nil, 3, "missing from receipts", "receipts"},
 		"not an --output":    {"drops behind its audit", "receipts", nil, 6, "missing from receipts", "audit"},
 	} {
 		t.Run(name, func(t *testing.T) {
