@@ -3,9 +3,11 @@ package rig
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/internal/inject"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A start is one attempt to start a broker again.
@@ -42,6 +44,7 @@ func (m *member) whileRunning(do func(*broker.Broker)) error {
 // kill stops the broker as SIGKILL would: it does not wait for requests in flight, and does not notify clients or other brokers.
 func (m *member) kill() error {
 	return m.whileRunning(func(b *broker.Broker) {
+		began := time.Now()
 		m.set(nil)
 		m.disk.SetRules() // a dying broker does not wait for a slow disk
 		inject.Kill(b.Close)
@@ -49,7 +52,10 @@ func (m *member) kill() error {
 		m.mu.Lock()
 		m.applyDiskFaultsLocked()
 		m.mu.Unlock()
-		m.emitState("killed")
+		// The event must follow all those of the broker, so other brokers may have reacted before it. Took shows that.
+		killed := event.Of(event.Broker)
+		killed.State, killed.Took = "killed", time.Since(began)
+		m.config.Events.Sink(m.id.Load()).Add(&killed)
 	})
 }
 

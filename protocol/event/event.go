@@ -71,6 +71,7 @@ const (
 	// Leader: a partition has a new leader, as its replica on Node sees it: Topic, Partition, Leader, LeaderEpoch.
 	Leader
 	// Broker: a broker's own state changed: State ("started", "stopped", "paused"...), Reason.
+	// "killed" follows the broker's last event; its Took, if set, is the time since the kill began.
 	// State is "clock" if it has moved the clock of the cluster, and "reset", with Took, if it has reset the cluster.
 	// It is "cleared", with Topic, Partition and Offset to LastOffset, if it has deleted these records in a clear. One event
 	// with "clear" and Took follows those of all partitions.

@@ -1,6 +1,7 @@
 // Collects what has happened to a lesson's topic, which is new when the lesson starts, for the checks in lessons.js and hints.js.
 import { resultsOf } from './demotopics.js'
 import { stores } from './exchanges.js'
+import { precedes } from './failure.js'
 import { partitionName } from './words.js'
 /** @import { Event, Partition } from './types.js' */
 
@@ -54,7 +55,7 @@ import { partitionName } from './words.js'
  * @property {number} brokers
  * @property {{ id: number, state: string, button?: string, since?: number }[]} failed since is the number of an event
  * @property {boolean} isLed the first partition has a leader that is up
- * @property {?{ n: number, node: number, wasLeader: boolean }} kill the last one
+ * @property {?{ n: number, node: number, wasLeader: boolean }} kill the last one, unless its broker has started again
  */
 
 // factsOf returns the facts for a view of only the lesson's topic. page has what only the page knows: its form, the fault rules, the
@@ -156,12 +157,16 @@ export const failedOf = (state, rules = []) => state.nodes.filter(node => node.s
 
 // clusterOf returns the facts about the brokers. The last election or write before a kill shows who was the leader.
 function clusterOf(view, own, rules) {
-  const kills = view.events.filter(e => e.kind === 'broker' && e.state === 'killed'), kill = kills.at(-1)
-  const told = own.filter(e => e.n < kill?.n && (e.kind === 'leader' && e.leader >= 0 || e.kind === 'append'))
+  const kills = view.events.filter(e => e.kind === 'broker' && e.state === 'killed')
+  // The state can show a broker as down before the event of its kill, so an earlier kill must not stand for that one.
+  const isStart = e => e.kind === 'broker' && e.state === 'started'
+  const unlessEnded = kill => kill && view.events.some(e => isStart(e) && e.node === kill.node && e.n > kill.n) ? undefined : kill
+  const kill = unlessEnded(kills.at(-1))
+  const told = own.filter(e => kill && precedes(e, kill) && (e.kind === 'leader' && e.leader >= 0 || e.kind === 'append'))
   const newest = told.reduce((a, b) => b.leader_epoch >= a.leader_epoch ? b : a, told[0])
   return {
     brokers: view.state.nodes.length, isLed: view.isLed(view.partitions()[0]),
-    failed: failedOf(view.state, rules).map(node => ({ ...node, since: kills.findLast(e => e.node === node.id)?.n })),
+    failed: failedOf(view.state, rules).map(node => ({ ...node, since: unlessEnded(kills.findLast(e => e.node === node.id))?.n })),
     kill: kill ? { n: kill.n, node: kill.node, wasLeader: (newest?.kind === 'append' ? newest.node : newest?.leader) === kill.node } : null,
   }
 }

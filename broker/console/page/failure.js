@@ -1,5 +1,6 @@
 // Describes the effect of the newest broker failure on the partitions, based on the events and the current logs.
 import { newest } from './exchanges.js'
+import { exact } from './store.js'
 import { partitionName, plural } from './words.js'
 
 const failures = { killed: 'was killed', paused: 'was paused', isolated: 'was isolated' }
@@ -10,6 +11,10 @@ export function brokersUp(nodes) {
   const up = nodes.filter(n => n.state === 'up').length
   return { ok: up === nodes.length, text: up === nodes.length ? plural(up, 'broker') : `${up} of ${plural(nodes.length, 'broker')} up` }
 }
+
+// precedes reports whether the event e came before a broker began to fail. The event of a kill is that of its end, by which a new
+// leader may have been elected.
+export const precedes = (e, failure) => e.n < failure.n && (!failure.took_us || exact(e.at) <= exact(failure.at) - failure.took_us / 1e6)
 
 // effectOf returns the description of the newest failure, or null if no broker has failed. Its field bad is true if records were lost
 // or a partition is unavailable.
@@ -45,13 +50,13 @@ export function effectOf(state, events, exchanges) {
 // successor returns whether the broker led a partition when it failed, and the event that named the next leader. Both are unknown if
 // the previous election is no longer among the events.
 function successor(elections, began) {
-  const before = elections.findLast(e => e.n < began.n)
-  return { led: before?.leader === began.node, next: elections.find(e => e.n > began.n && e.leader_epoch > before?.leader_epoch) }
+  const before = elections.findLast(e => precedes(e, began))
+  return { led: before?.leader === began.node, next: elections.find(e => !precedes(e, began) && e.leader_epoch > before?.leader_epoch) }
 }
 
 function move(moved, began) {
   const to = new Set(moved.map(x => x.next.leader))
-  const took = Math.max(...moved.map(x => Date.parse(x.next.at) - Date.parse(began.at)))
+  const took = Math.max(...moved.map(x => Date.parse(x.next.at) - Date.parse(began.at))) + Math.ceil((began.took_us ?? 0) / 1000)
   return `${names(moved.map(x => x.p))} moved from broker ${began.node} to ${to.size > 1 ? 'other brokers' : `broker ${[...to][0]}`} in ${took < 10000 ? `${took} ms` : `${Math.round(took / 1000)} s`}.`
 }
 

@@ -169,11 +169,13 @@ func (p *Brokers) on(node int32, state string, do func(*process) error) error {
 	if state == "" {
 		return do(all[i])
 	}
-	before := p.State(node)
+	before, began := p.State(node), time.Now()
 	err := do(all[i])
 	if err == nil && p.State(node) != before {
 		e := event.Of(event.Broker)
-		e.State = state
+		if e.State = state; state == "killed" {
+			e.Took = time.Since(began)
+		}
 		p.Events.Sink(node).Add(&e)
 	}
 	return err
