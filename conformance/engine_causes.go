@@ -213,7 +213,7 @@ func (r Report) Causes() string {
 		fmt.Fprintf(&b, "Other failures, by area (%s):\n  %s\n", plural(len(counted), "case"), countByArea(counted))
 	}
 	if b.Len() > 0 && r.Target.Speaks != "" { // always, because ApiVersions does not identify a release
-		fmt.Fprintf(&b, "The suite has recordings of Kafka %s. Other releases of Kafka may fail some of these cases too.\n",
+		fmt.Fprintf(&b, "The suite has recordings of Kafka %s.\nOther releases of Kafka may fail some of these cases too.\n",
 			strings.Join(recordedReleases(), ", "))
 	}
 	return b.String()

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-const recordedReleasesLine = "The suite has recordings of Kafka 3.9.2, 4.3.1, 4.4.0. " +
+const recordedReleasesLine = "The suite has recordings of Kafka 3.9.2, 4.3.1, 4.4.0.\n" +
 	"Other releases of Kafka may fail some of these cases too.\n"
 
 // The ApiVersions of Kafka 3.6.0, 3.9.2 and 4.0.0 all give "v4.0".

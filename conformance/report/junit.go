@@ -36,11 +36,32 @@ func junitCase(r conformance.Result, brokers []string) junit.Case {
 			c.Skipped.Message = "not run: " + r.Reason
 		}
 	case conformance.Fail, conformance.UnexpectedPass:
-		c.Failure = &junit.Message{Message: firstDifference(r), Type: string(r.Level), Text: r.Text(brokers)}
+		c.Failure = &junit.Message{Message: firstDifference(r), Type: string(r.Level), Text: junitText(r, brokers)}
 	case conformance.Note, conformance.ExpectedFail:
-		c.Output = r.Text(brokers)
+		c.Output = junitText(r, brokers)
 	}
 	return c
+}
+
+// junitText returns the body of a case that differs. Programs read it, so it does not follow the layout of the terminal.
+func junitText(r conformance.Result, brokers []string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%-28s %-72s %-5s %5.0fms\n", r.ID, r.Title, r.Label(), r.Seconds*1000)
+	if r.Reason != "" {
+		fmt.Fprintf(&b, "   reason      %s\n", r.Reason)
+	}
+	fmt.Fprintf(&b, "   requirement %s; %s; %s\n", r.Requirement, r.Level, r.OracleLine())
+	for _, c := range differences(r) {
+		fmt.Fprintf(&b, "   expected    %s: %s\n   actual      %s: %s\n", c.What, c.Want, c.What, c.Got)
+		if c.Kafka != "" {
+			fmt.Fprintf(&b, "   kafka       %s: %s\n", c.What, c.Kafka)
+		}
+	}
+	if r.Trace != "" {
+		fmt.Fprintf(&b, "   trace       %s (%s, %s)\n", r.Trace, conformance.WireFile, conformance.TimelineFile)
+	}
+	fmt.Fprintf(&b, "   rerun       %s\n", r.Rerun(brokers))
+	return b.String()
 }
 
 // firstDifference describes the result's first unexpected difference in one line, or returns its Reason if there is none.

@@ -1,0 +1,29 @@
+package report
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oncelog/oncelog/conformance"
+)
+
+func TestJUnitKeepsTheReleasedText(t *testing.T) {
+	title := strings.Repeat("a long rule ", 9) + "ends"
+	r := conformance.Result{
+		ID: "a/b/1", Title: title, Requirement: "KIP-98", Level: conformance.Must, Verdict: conformance.Fail, Seconds: 0.018,
+		Reason: "why", Trace: "runs/1", Oracle: []string{"kafka-4.4.0"},
+		Checks: []conformance.Check{{What: "first", OK: true}, {What: "offset", Want: "5", Got: "6", Kafka: "5"}},
+	}
+	want := "a/b/1                        " + title + ` FAIL     18ms
+   reason      why
+   requirement KIP-98; MUST; recorded: kafka-4.4.0
+   expected    offset: 5
+   actual      offset: 6
+   kafka       offset: 5
+   trace       runs/1 (wire.jsonl, timeline.html)
+   rerun       oncelog conformance run -b h:1 a/b/1
+`
+	if got := junitCase(r, []string{"h:1"}).Failure.Text; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
