@@ -41,9 +41,16 @@ func describe(t *testing.T) []byte {
 			note := object{"description": "What could not be checked. Each note has its own header.", "schema": object{"type": "string"}}
 			done["headers"] = object{"Oncelog-Note": note}
 		}
-		one := object{"summary": o.summary, "responses": object{"2XX": done, "default": object{
+		responses := object{"2XX": done, "default": object{
 			"description": `The request failed: {"error": "why"}, or why as text. 504: what was waited for is missing.`,
-		}}}
+		}}
+		switch o.route {
+		case "GET /api/problems": // with format=text
+			done["content"].(object)[text] = object{"schema": object{"type": "string"}}
+		case "POST /api/record":
+			responses["204"] = object{"description": "With find_key: the topic has no record with this key."}
+		}
+		one := object{"summary": o.summary, "responses": responses}
 		if details, ok := descriptions[o.route]; ok {
 			one["description"] = details
 			delete(descriptions, o.route)
