@@ -42,6 +42,14 @@ type keySet struct {
 	failed  error         // the error of the last attempt
 }
 
+// A noKeysError reports that no attempt to fetch the keys has succeeded, so the client's token is not at fault.
+type noKeysError struct{ error }
+
+func (e noKeysError) Unwrap() error { return e.error }
+
+// LacksKeys lets the server recognize the error.
+func (noKeysError) LacksKeys() {}
+
 func newKeySet(location string, get func(string) string, fetch fetchKeys) (*keySet, error) {
 	from, err := url.Parse(location)
 	if err != nil || from.Scheme != "file" && from.Scheme != "http" && from.Scheme != "https" {
@@ -101,7 +109,9 @@ func (k *keySet) look(ctx context.Context, token jose.Header) (key *jose.JSONWeb
 		return nil, k.running, nil
 	case !k.fetched.IsZero() && age < k.retry:
 		defer k.mu.Unlock()
-		if key == nil {
+		if k.keys == nil {
+			err = noKeysError{fmt.Errorf("the broker has no keys to verify tokens: %w", k.failed)}
+		} else if key == nil {
 			err = errors.Join(fmt.Errorf("the token's key %q for %s is not in %s", token.KeyID, token.Algorithm, k.from.Redacted()), k.failed, k.ignored)
 		}
 		return key, nil, err

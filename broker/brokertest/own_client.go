@@ -2,12 +2,15 @@ package brokertest
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -35,6 +38,17 @@ func (s *Server) reach() []kgo.Opt {
 		own.Mechanism, own.User, own.Password = server.AdmitTests()
 	}
 	return append(options, kgo.SASL(ownclient.Login(own.Mechanism, own.User, own.Password)))
+}
+
+// explainDenial adds the remedy to an error that a client of reach has got for a missing permission.
+func explainDenial(err error) error {
+	denials := []error{
+		kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed, kerr.ClusterAuthorizationFailed,
+	}
+	if !slices.ContainsFunc(denials, func(denial error) bool { return errors.Is(err, denial) }) {
+		return err
+	}
+	return fmt.Errorf("the client of brokertest lacks a permission; add the listener's own username= or certificate to super.users: %w", err)
 }
 
 // dialOwn opens a connection that no fault rule affects.

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -367,10 +368,22 @@ func TestHelpersHaveOnlyThePermissionsOfTheirUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := listenerKind{protocol: "SASL_PLAINTEXT", mechanism: auth.Plain, username: true, authorizer: true}.secure(t)
 		s.properties["super.users"] = "User:alice"
-		server := brokertest.Start(t, brokertest.Options{Properties: s.properties, Topics: withOrders})
-		if err := server.Send(t.Context(), "orders", "a"); !errors.Is(err, kerr.TopicAuthorizationFailed) {
-			t.Errorf("Send: %v", err)
+		test := &explainedTest{TB: t}
+		server := brokertest.Start(test, brokertest.Options{Properties: s.properties, Topics: withOrders})
+		client := s.client(t, server)
+		mustSucceed(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		client.Close()
+		_, read := server.Records(t.Context(), "orders", 0)
+		for _, err := range []error{server.Send(t.Context(), "orders", "a"), read, server.WaitFor(t.Context(), "g", "orders")} {
+			if !errors.Is(err, kerr.TopicAuthorizationFailed) || !strings.Contains(err.Error(), "super.users") {
+				t.Errorf("got %v, want a denial with its remedy", err)
+			}
 		}
+		defer func() {
+			if report := test.end(true); !strings.Contains(report, "1 record, written by billing") || strings.Contains(report, "deleted") {
+				t.Errorf("the report: %s", report)
+			}
+		}()
 		if err := server.ResetTo(t.Context(), ordersFixture(t)); err == nil || !strings.Contains(err.Error(), "User:broker") {
 			t.Errorf("ResetTo: %v", err)
 		}
@@ -458,4 +471,43 @@ func TestErrorsOfSecureListenersNameTheRemedy(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+func TestAClusterWhoseBrokersRejectTheirCertificateDoesNotStart(t *testing.T) {
+	authority := newCA(t)
+	trust := map[string]string{"ssl.truststore.type": "PEM", "ssl.truststore.certificates": string(authority.PEM)}
+	untrusted := authority.server(year, "127.0.0.1")
+	untrusted["ssl.truststore.certificates"] = string(newCA(t).PEM)
+	for name, properties := range map[string]map[string]string{
+		"another CA":   merge(trust, untrusted),
+		"another host": merge(authority.server(year, "other"), trust),
+	} {
+		for _, tcp := range []bool{false, true} {
+			properties["listener.security.protocol.map"] = "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT"
+			options := brokertest.Options{Properties: properties, TCP: tcp, Logger: slog.New(slog.DiscardHandler)}
+			got := fmt.Sprint(fatalOf(t, func(t testing.TB) { brokertest.StartCluster(t, 3, options) }))
+			if !strings.Contains(got, "do not accept each other's certificate") {
+				t.Errorf("%s, TCP %t: %s", name, tcp, got)
+			}
+		}
+	}
+}
+
+func TestTheReportDoesNotBlameATokenForUnreachableKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		test := &explainedTest{TB: t}
+		server := brokertest.Start(test, brokertest.Options{Properties: map[string]string{
+			"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": auth.OAuthBearer,
+			"sasl.oauthbearer.jwks.endpoint.url": "http://127.0.0.1:1/keys", // in the network of the test
+		}})
+		encode := base64.RawURLEncoding.EncodeToString
+		token := encode([]byte(`{"alg":"RS256"}`)) + "." + encode([]byte(`{"sub":"alice"}`)) + "." + encode([]byte("signature"))
+		if ping(t, server, nil, oauth.Auth{Token: token}.AsMechanism()) == nil {
+			t.Error("the client was served")
+		}
+		synctest.Wait()
+		if report := test.end(true); !strings.Contains(report, "cannot get the keys") || strings.Contains(report, "password or token") {
+			t.Errorf("the report: %s", report)
+		}
+	})
 }

@@ -87,5 +87,5 @@ func (s *Server) await(wait func(*await.Cluster) error) error {
 	}
 	defer client.Close()
 	events := func(context.Context) []event.Event { return s.clientEvents() }
-	return wait(&await.Cluster{Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads})
+	return explainDenial(wait(&await.Cluster{Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads}))
 }

@@ -118,7 +118,7 @@ func (p *period) topicLines(all []*writes) (lines []Line) {
 		}
 	}
 	if len(all) == 0 && p.Sources.Topics != nil && p.selectsAll() {
-		return []Line{{Kind: AboutTopic, Subject: "topics", Text: "none exists"}}
+		return []Line{{Kind: AboutTopic, Subject: "topics", Text: "the broker lists none"}} // permissions can hide some
 	}
 	return slices.Concat(lines, p.idleLines(empty, "no record was written"), p.idleLines(unknown, "it is not known what was written"))
 }

@@ -19,6 +19,7 @@ const (
 	UntrustedBroker = "untrusted-broker" // the client does not accept the broker's certificate
 	Handshake       = "tls-handshake"    // TLS failed for another reason
 	Login           = "login"            // SASL failed
+	NoTokenKeys     = "no-token-keys"    // the broker could not fetch the keys that verify an OAuth token
 	Version         = "version"          // the broker does not serve this request, or not in this version
 	TooLarge        = "too-large"        // a request exceeds socket.request.max.bytes
 	TooMany         = "too-many"         // a limit on connections is reached
@@ -27,7 +28,7 @@ const (
 // IsLogin reports whether a failure of this kind concerns TLS or SASL.
 func IsLogin(kind string) bool {
 	switch kind {
-	case WrongProtocol, UntrustedBroker, Handshake, Login:
+	case WrongProtocol, UntrustedBroker, Handshake, Login, NoTokenKeys:
 		return true
 	}
 	return false

@@ -95,12 +95,14 @@ func (f *facts) accountMembers() (members []account.Member) {
 	return members
 }
 
-// listTopics returns the existing topics among wanted, or all if that is empty. It returns nil if the brokers do not respond.
+// listTopics returns the existing topics among wanted, or all if that is empty. It returns nil if the brokers do not respond,
+// or if a topic of the history is missing that permissions may hide.
 func (x *Examiner) listTopics(ctx context.Context, wanted []string) map[string]*account.Topic {
 	ctx, cancel := withExtraTime(ctx)
 	defer cancel()
 	listed, err := x.admin.ListTopics(ctx) // a request that names a missing topic would be reported as a client's error
-	if err != nil {
+	isMissing := func(id history.PartitionID) bool { return !listed.Has(id.Topic) && !strings.HasPrefix(id.Topic, "__") }
+	if err != nil || slices.ContainsFunc(x.history.PartitionIDs(), isMissing) && x.isRestricted(ctx) {
 		return nil
 	}
 	topics := map[string]*account.Topic{}
@@ -110,6 +112,14 @@ func (x *Examiner) listTopics(ctx context.Context, wanted []string) map[string]*
 		}
 	}
 	return topics
+}
+
+// isRestricted reports whether a broker has confirmed that the client is no administrator: it may not alter the cluster.
+func (x *Examiner) isRestricted(ctx context.Context) bool {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeClusterAuthorizedOperations = true
+	response, err := request.RequestWith(ctx, x.client)
+	return err == nil && response.ErrorCode == 0 && response.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationAlter) == 0
 }
 
 // neverCompacted returns those of the topics that are known to have no compaction.

@@ -218,6 +218,10 @@ var connectionVerdicts = map[string]verdict{
 		do: "give the client the broker's CA (ssl.truststore.location). " +
 			"If it has that, check the certificate's dates, and that it names the bootstrap hosts and those in advertised.listeners",
 	},
+	connfail.NoTokenKeys: {
+		text: "the broker cannot get the keys of the identity provider", final: true,
+		do: "check that the broker can reach the URL of these keys. In a Go test, that needs brokertest.Options{TCP: true}",
+	},
 	connfail.Handshake: {
 		text: "the TLS handshake failed", final: true,
 		do: "if the broker has ssl.client.auth, give the client a valid certificate that the broker trusts (ssl.keystore.location). " +

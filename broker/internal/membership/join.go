@@ -2,11 +2,13 @@ package membership
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
 	"maps"
+	"net"
 	"slices"
 	"time"
 
@@ -28,7 +30,7 @@ const joinSpread = 250 * time.Millisecond
 // AwaitMajority blocks until the Raft group of the cluster metadata has a leader, and meanwhile asks to join the
 // cluster as needed. A leader requires a majority of the voters and, if this node is not a voter, must know this node.
 //
-// Errors: transport.ErrRefused if other nodes reject this one; that of ctx.
+// Errors: transport.ErrRefused if other nodes reject this one; a TLS error, see WithSharedSettings; that of ctx.
 func (m *Member) AwaitMajority(ctx context.Context) error {
 	s := m.cfg.Settings
 	if !m.cfg.Plan.Joins {
@@ -41,6 +43,9 @@ func (m *Member) AwaitMajority(ctx context.Context) error {
 		if mustJoin {
 			if err := m.requestJoin(ctx); errors.Is(err, transport.ErrRefused) {
 				return err
+			} else if hasSharedSettings(ctx) && isCertificateError(err) {
+				return fmt.Errorf("the brokers do not accept each other's certificate: it must be valid for their host, and for clients if "+
+					"ssl.client.auth is set, and its CA must be in ssl.truststore.certificates or ssl.truststore.location: %w", err)
 			} else if err != nil {
 				m.cfg.Logger.Info("this broker is not yet part of the cluster, trying again", "error", err)
 			} else {
@@ -67,6 +72,23 @@ func (m *Member) AwaitMajority(ctx context.Context) error {
 		m.cfg.Logger.Warn("no controller has accepted this broker yet; waiting for a majority of the voters",
 			"voters", m.cfg.Plan.VoterAddresses(), "bootstrap_servers", m.cfg.Plan.Bootstrap, "heard", heard)
 	}
+}
+
+type sharedSettingsKey struct{}
+
+// WithSharedSettings returns a context for the start of nodes that all have the same settings, which cannot change before they have
+// started. A rejected certificate then ends the start. Other nodes keep waiting, because an operator can replace that of a peer.
+func WithSharedSettings(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sharedSettingsKey{}, true)
+}
+
+func hasSharedSettings(ctx context.Context) bool { return ctx.Value(sharedSettingsKey{}) != nil }
+
+// isCertificateError reports whether this node has rejected the certificate of another, or has received a TLS alert from it.
+func isCertificateError(err error) bool {
+	_, isRejected := errors.AsType[*tls.CertificateVerificationError](err)
+	alert, isAlert := errors.AsType[*net.OpError](err)
+	return isRejected || isAlert && alert.Op == "remote error"
 }
 
 // A JoinRequest holds the details with which a node asks to join the cluster.

@@ -96,6 +96,9 @@ func (l *login) skipped(cause error) error {
 // fail marks the login as failed, which closes the connection after the next response. err is logged as the reason.
 func (l *login) fail(code *kerr.Error, err error) {
 	l.failed = &connfail.Error{Kind: connfail.Login, Mechanism: l.mechanism, Code: code, Request: l.request, Cause: err}
+	if errors.As(err, new(interface{ LacksKeys() })) {
+		l.failed.Kind = connfail.NoTokenKeys
+	}
 	if l.exchange != nil {
 		l.failed.User = protocol.Shorten(l.exchange.User(), kafkaerr.MaxShownName)
 	}
