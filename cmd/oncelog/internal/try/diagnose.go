@@ -43,6 +43,7 @@ func (t *trial) describe(err error) error {
 	if own != nil && t.failedOnGeneratedInput() {
 		advice = strings.TrimSuffix("It got generated records. If it needs other ones, use --data FILE. "+advice, ". ")
 	}
+	advice = cmp.Or(t.exhaustedAdvice(), advice)
 	if own == nil && t.cluster != nil && t.endlessRepeat() != "" {
 		advice = "See its requests: oncelog try show 0"
 	}

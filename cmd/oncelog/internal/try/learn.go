@@ -34,7 +34,7 @@ func (s *session) learn(ctx context.Context) error {
 func (s *session) learnBaseline(ctx context.Context) error {
 	learned, err := s.runBaseline(ctx)
 	t := s.first
-	if s.canRepeatBaseline() && ctx.Err() == nil && len(s.result.BaselineCauses) == 0 && (err != nil || t.mayHideDrop(learned)) {
+	if s.canRepeatBaseline() && ctx.Err() == nil && len(s.result.BaselineCauses) == 0 && (err != nil || t.seemsToAggregate(learned)) {
 		if err := s.discardBaseline(); err != nil {
 			return err
 		}
@@ -42,6 +42,7 @@ func (s *session) learnBaseline(ctx context.Context) error {
 	}
 	var onSlots []string
 	if err == nil {
+		s.provideSuspects(learned)
 		onSlots, err = s.learnSlots(ctx, t, learned)
 	}
 	if err == nil {
@@ -148,7 +149,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 	if err := s.learnResults(ctx, t, l); err != nil {
 		return nil, err
 	}
-	t.baseline.results = p.results
+	t.baseline.results, t.baseline.commitsLast = p.results, l.CommitsLast
 	l.AtShutdown = p.writtenAtShutdown(l.Yields, t.settings.Outputs)
 	shown, err := t.clientHints()
 	if err != nil {

@@ -32,6 +32,9 @@ const (
 	discardedPrefix = "missing-topics-"
 )
 
+// errRefuted ends the runs of a try whose baseline run must be repeated; see controlRefutes.
+var errRefuted = errors.New("the control run has not confirmed the baseline run")
+
 // missingTopics holds what a baseline run has shown about the topics that did not exist when the program needed them.
 type missingTopics struct {
 	partitions map[string]int32         // by topic, at the end of the run
@@ -94,20 +97,70 @@ func (t *traffic) missedAtWork(topic string) bool {
 	return t.missingAtWork[topic]
 }
 
-// mayHideDrop reports whether the baseline run t, which l describes, may have dropped a record for a missing topic in a way that
-// the control run cannot show. All other drops are left to that run, so a program that filters needs no additional one.
-// It requires a missing topic.
-func (t *trial) mayHideDrop(l *plan.Learned) bool {
-	isIncomplete := func(y judge.Yield) bool { return !y.IsEmpty() && len(t.withoutResult([]judge.Yield{y})) > 0 }
+// unwritten returns the missing topics of the baseline run t that it has not written to.
+func (t *trial) unwritten() []string {
+	written := story.Written(t.cluster.traffic.story(), t.settings.Inputs)
+	return slices.DeleteFunc(t.baseline.missing.names(), func(topic string) bool { return slices.Contains(written, topic) })
+}
+
+// seemsToAggregate reports whether the baseline run t, which l describes, should be repeated before the control run. In a topic
+// with fewer results than input records, that run cannot tell an aggregate from a dropped record: both give it more results.
+// A program that only passes records on is likely a filter, which gives it the same results, so it is left to controlRefutes.
+func (t *trial) seemsToAggregate(l *plan.Learned) bool {
 	e := t.evidence()
 	e.Usual = l.Yields
-	written := story.Written(e.Story, t.settings.Inputs)
-	hidesDrop := func(topic string) bool {
-		missingInAllRuns := !slices.Contains(t.settings.Outputs, topic)
-		return !slices.Contains(written, topic) || missingInAllRuns && slices.ContainsFunc(l.Yields, isIncomplete)
+	hasOwnKeys := slices.ContainsFunc(l.Yields, func(y judge.Yield) bool { return y.OwnKeys })
+	return e.MayAggregate() && (hasOwnKeys || len(l.AtShutdown) > 0 || !t.onlyCopies())
+}
+
+// onlyCopies reports whether each record in the output topics of the baseline run t has the value of an input record.
+func (t *trial) onlyCopies() bool {
+	values := map[string]bool{}
+	for _, r := range t.input {
+		values[string(r.Value)] = true
 	}
-	// The control run would take a topic for an aggregate in which a key lacks one of its results.
-	return e.MayAggregate() || slices.ContainsFunc(t.baseline.missing.names(), hidesDrop)
+	isNew := func(r *kgo.Record) bool { return !values[string(r.Value)] }
+	return !slices.ContainsFunc(t.settings.Outputs, func(topic string) bool {
+		return slices.ContainsFunc(t.baseline.missing.copies[topic], isNew)
+	})
+}
+
+// suspectTopics returns the missing topics of the baseline run t, which l describes, that are not outputs, and for which it may
+// have dropped a record. The control run shows such a drop only if it begins with them.
+func (t *trial) suspectTopics(l *plan.Learned) []string {
+	isIncomplete := func(y judge.Yield) bool { return !y.IsEmpty() && len(t.withoutResult([]judge.Yield{y})) > 0 }
+	if !slices.ContainsFunc(l.Yields, isIncomplete) {
+		return t.unwritten()
+	}
+	return slices.DeleteFunc(t.baseline.missing.names(), func(topic string) bool { return slices.Contains(t.settings.Outputs, topic) })
+}
+
+// provideSuspects makes all later runs begin with the suspect topics of the baseline run, which l describes.
+func (s *session) provideSuspects(l *plan.Learned) {
+	if s.suspects = nil; s.canRepeatBaseline() {
+		s.suspects = s.first.suspectTopics(l)
+	}
+	if len(s.suspects) == 0 {
+		return
+	}
+	topics := map[string]int32{}
+	for _, topic := range s.suspects {
+		topics[topic] = s.first.baseline.missing.partitions[topic]
+	}
+	maps.Copy(topics, s.result.Settings.Topics)
+	s.result.Settings.Topics = topics
+}
+
+// controlRefutes reports whether a baseline run that may have dropped a record must be repeated, because the control run has not
+// confirmed it: that run has other results, takes a topic for an aggregate, or writes to a further topic.
+func (s *session) controlRefutes(control *verdict.Run) bool {
+	l := &s.result.Learned
+	if !s.canRepeatBaseline() || len(control.BaselineCauses) > 0 || !l.MayAggregate && len(s.suspects) == 0 {
+		return false
+	}
+	written := story.Written(s.first.cluster.traffic.story(), s.Settings.Inputs)
+	isNew := func(topic string) bool { return !slices.Contains(written, topic) }
+	return control.Outcome != verdict.Kept || len(l.Aggregates) > 0 || slices.ContainsFunc(control.Written, isNew)
 }
 
 // controlBlamesTopics reports whether the control run differs from the baseline run in a way that a missing topic can explain: a
@@ -176,17 +229,43 @@ func (s *session) lastDiscarded() *trial {
 	return s.discarded[len(s.discarded)-1]
 }
 
-// matchesDiscarded reports whether yields, the results so far of the baseline run t, equal those of the run that it repeats,
-// which wrote to all its missing topics. That run has already waited in vain for more, so t need not.
-func (t *trial) matchesDiscarded(yields []judge.Yield) bool {
+// endsLikeDiscarded reports whether the baseline run t, which has committed its input and whose results so far are yields, need not
+// wait for more. The run that it repeats must have written to all its missing topics, and has then waited in vain: either with
+// the same results, or after it had committed its input too.
+func (t *trial) endsLikeDiscarded(yields []judge.Yield) bool {
 	earlier := t.baseline.repeats
-	if earlier == nil || !sameResults(earlier.baseline.results, yields) {
+	hasResults := slices.ContainsFunc(yields, func(y judge.Yield) bool { return !y.IsEmpty() })
+	if earlier == nil || !hasResults || len(earlier.unwritten()) > 0 {
 		return false
 	}
-	written := story.Written(earlier.cluster.traffic.story(), t.settings.Inputs)
-	hasResults := slices.ContainsFunc(yields, func(y judge.Yield) bool { return !y.IsEmpty() })
-	isUnwritten := func(topic string) bool { return !slices.Contains(written, topic) }
-	return hasResults && !slices.ContainsFunc(earlier.baseline.missing.names(), isUnwritten)
+	return earlier.baseline.commitsLast || sameResults(earlier.baseline.results, yields)
+}
+
+// onlyRestores reports whether the baseline run t repeats one that has done all its work, and neither has received a record
+// from a topic that it writes. Such a program reads that topic only at its start, if it exists, to restore its state.
+func (t *trial) onlyRestores() bool {
+	readsOwn := func(t *trial) bool {
+		lines := t.cluster.traffic.story()
+		written := story.Written(lines, nil)
+		isOwn := func(topic string) bool { return slices.Contains(written, topic) }
+		return slices.ContainsFunc(lines, func(l story.Line) bool { return l.HasRecords() && slices.ContainsFunc(l.Topics(), isOwn) })
+	}
+	earlier := t.baseline.repeats
+	return earlier != nil && earlier.baseline.commitsLast && len(earlier.unwritten()) == 0 && !readsOwn(earlier) && !readsOwn(t)
+}
+
+// exhaustedAdvice returns advice if the baseline run has lacked a topic after the last repetition that is allowed, or else "".
+func (t *trial) exhaustedAdvice() string {
+	topics, repetitions := t.baseline.missing.names(), 0
+	for earlier := t.baseline.repeats; earlier != nil; earlier = earlier.baseline.repeats {
+		topics = slices.Concat(earlier.baseline.missing.names(), topics)
+		repetitions++
+	}
+	if repetitions < maxDiscarded || len(t.baseline.missing.partitions) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The first run was repeated %d times, and each time the program asked for another topic that did not exist. "+
+		"Create its topics in advance: add --topic %s, and any others that it writes to", repetitions, strings.Join(topics, " --topic "))
 }
 
 // discardedRemarks returns a sentence on why the baseline run was repeated, if it was.
@@ -222,10 +301,10 @@ func (s *session) judgeDiscarded() error {
 		for _, w := range wrong {
 			text := fmt.Sprintf("after a first run that began without %s, %s", listTopics(topics), w)
 			if !r.Admits(&w) {
-				return fmt.Errorf("%s. No run with a failure shows such harm, so there is no verdict.\n"+
+				return fmt.Errorf("%s. No run with a failure shows such harm, so there is no verdict.%s\n"+
 					"Let the program retry just the write that gets UNKNOWN_TOPIC_OR_PARTITION. "+
 					"If its topics always exist before it starts, use --topic %s\n"+
-					"The files of that run are in %s", text, strings.Join(topics, " --topic "), t.dir)
+					"The files of that run are in %s", text, moreRunsAdvice(r), strings.Join(topics, " --topic "), t.dir)
 			}
 			if at := slices.IndexFunc(r.Effects, func(e verdict.Effect) bool { return e.Name == w.Effect }); len(w.Lost) > 0 {
 				r.Effects[at].OnlyLongOutages = false
@@ -234,6 +313,22 @@ func (s *session) judgeDiscarded() error {
 		}
 	}
 	return nil
+}
+
+// moreRunsAdvice returns sentences, with a leading space, if the plan of r was cut short, or else "".
+func moreRunsAdvice(r *verdict.Result) string {
+	const mayShow = " The others may show it: "
+	switch {
+	case r.Untried == 0:
+		return ""
+	case r.Interrupted():
+		return " " + r.Shortfall() + mayShow + "let the try run to its end."
+	case r.OutOfTime:
+		return " " + r.Shortfall() + mayShow + "allow more time with --budget."
+	case r.Settings.Runs > 0 && r.Settings.Runs < r.Planned:
+		return " " + r.Shortfall() + mayShow + "raise --runs, or leave it out."
+	}
+	return " " + r.Shortfall()
 }
 
 // compareWith returns the harm in the discarded baseline run t, by the standard of the final one, which l describes.

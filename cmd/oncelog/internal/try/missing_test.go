@@ -4,16 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
@@ -88,10 +92,28 @@ func init() {
 			}
 			return retries(send, "receipts", "paid")
 		},
-		"retries": func(_ *kgo.Record, send sender) error { return retries(send, "receipts", "paid") },
+		"drops copies": func(o *kgo.Record, send sender) error { return dropsUnknown(send("receipts", string(o.Value))) },
+		"filters copies": func(o *kgo.Record, send sender) error {
+			if string(o.Value) == "item-0" {
+				return nil
+			}
+			return retries(send, "receipts", string(o.Value))
+		},
+		"looks up a topic": func(_ *kgo.Record, send sender) error {
+			c, err := kgo.NewClient(withBrokers(nil)[0])
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			_, err = kadm.NewClient(c).ListTopics(context.Background(), "parked")
+			return errors.Join(err, retries(send, "receipts", "paid"))
+		},
+		"exits at many topics": func(o *kgo.Record, send sender) error { return send("receipts-"+string(o.Key), "paid") },
+		"retries":              func(_ *kgo.Record, send sender) error { return retries(send, "receipts", "paid") },
 	} {
 		programs[name] = func(ctx context.Context) error { return handleEach(ctx, handle) }
 	}
+	programs["restores and counts"] = restoreAndCount
 	programs["producer that drops"] = func(ctx context.Context) error {
 		c, err := kgo.NewClient(withBrokers(nil)[0], kgo.UnknownTopicRetries(0), kgo.MetadataMinAge(50*time.Millisecond))
 		for i := 1; i <= 3 && err == nil; i++ {
@@ -99,6 +121,46 @@ func init() {
 		}
 		return err
 	}
+}
+
+// restoreAndCount reads its output at its start, if that exists, and then writes one update for each key and poll.
+func restoreAndCount(ctx context.Context) error {
+	reader, err := kgo.NewClient(withBrokers(nil)[0], kgo.FetchMaxWait(50*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	topics, err := kadm.NewClient(reader).ListTopics(ctx)
+	if err != nil {
+		return err
+	}
+	if topics.Has("receipts") {
+		restoring, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+		defer cancel()
+		reader.AddConsumeTopics("receipts")
+		reader.PollFetches(restoring)
+	}
+	reader.Close()
+	c, err := client(kgo.DisableAutoCommit(), kgo.MetadataMinAge(50*time.Millisecond), kgo.FetchMaxWait(200*time.Millisecond))
+	for counts := map[string]int{}; err == nil; {
+		orders, updates := c.PollFetches(ctx).Records(), map[string]*kgo.Record{}
+		for _, o := range orders {
+			counts[string(o.Key)]++
+			updates[string(o.Key)] = &kgo.Record{Topic: "receipts", Key: o.Key, Value: fmt.Append(nil, counts[string(o.Key)])}
+		}
+		if err = c.ProduceSync(ctx, slices.Collect(maps.Values(updates))...).FirstErr(); err == nil {
+			err = errors.Join(c.CommitRecords(ctx, orders...), ctx.Err())
+		}
+	}
+	return err
+}
+
+// repeatedKeys returns six records with two keys.
+func repeatedKeys() []*kgo.Record {
+	records := make([]*kgo.Record, 6)
+	for i := range records {
+		records[i] = &kgo.Record{Key: fmt.Append(nil, "account-", i%2), Value: fmt.Append(nil, "item-", i)}
+	}
+	return records
 }
 
 func handleEach(ctx context.Context, handle func(*kgo.Record, sender) error) error {
@@ -159,10 +221,7 @@ func TestAProgramThatDropsARecordForAMissingTopicIsJudged(t *testing.T) {
 // These programs lose a record only while a topic is missing, so no failure shows that. They must not get a guarantee.
 func TestALossForAMissingTopicIsNotHidden(t *testing.T) {
 	t.Parallel()
-	sameKeys := make([]*kgo.Record, 6)
-	for i := range sameKeys {
-		sameKeys[i] = &kgo.Record{Key: fmt.Append(nil, "account-", i%2), Value: fmt.Append(nil, "item-", i)}
-	}
+	sameKeys := repeatedKeys()
 	for name, c := range map[string]struct {
 		program, output string
 		input           []*kgo.Record
@@ -170,7 +229,8 @@ func TestALossForAMissingTopicIsNotHidden(t *testing.T) {
 		harm, topic     string
 	}{
 		"one output":         {"drops", "", nil, 6, "missing from receipts", "receipts"},
-		"like an aggregate":  {"drops", "", sameKeys, 6, "times in receipts, but 3 times", "receipts"},
+		"like an aggregate":  {"drops", "", sameKeys, 6, "in receipts, but 3 times", "receipts"},
+		"like a filter":      {"drops copies", "", sameKeys, 6, "in receipts, but 3 times", "receipts"},
 		"one of two outputs": {"drops in one output", "", nil, 12, "missing from audit", "audit"},
 		"one of two results": {"drops one of two results", "", nil, 12, "1 time in receipts, but 2 times", "receipts"},
 		"never written":      {"drops its only alert", "", nil, 7, "order-3 is missing from alerts", "alerts"},
@@ -188,6 +248,9 @@ func TestALossForAMissingTopicIsNotHidden(t *testing.T) {
 			if text := fmt.Sprint(err); !strings.Contains(text, c.harm) || !strings.Contains(text, "--topic "+c.topic) {
 				t.Errorf("the try ended with %v, want %q and the flag that creates %s", err, c.harm, c.topic)
 			}
+			if text := fmt.Sprint(err); !strings.Contains(text, "Only 0 of") || !strings.Contains(text, "--budget") {
+				t.Errorf("the try ended with %v, want it to say that the budget has cut it short", err)
+			}
 			if len(r.Effects) > 0 || r.Learned.Out != c.results {
 				t.Errorf("verdicts %+v and %d results, want none and %d", r.Effects, r.Learned.Out, c.results)
 			}
@@ -201,6 +264,8 @@ func TestAMissingTopicLeavesACorrectProgramItsVerdict(t *testing.T) {
 	for program, c := range map[string]struct{ results, outputs, discarded int }{
 		"retries":                 {6, 1, 0},
 		"filters":                 {5, 1, 0},
+		"filters copies":          {5, 1, 0},
+		"looks up a topic":        {6, 1, 0},
 		"hasty":                   {6, 1, 1},
 		"parks":                   {6, 1, 1},
 		"repeats its first write": {12, 2, 1},
@@ -209,7 +274,11 @@ func TestAMissingTopicLeavesACorrectProgramItsVerdict(t *testing.T) {
 		t.Run(program, func(t *testing.T) {
 			t.Parallel()
 			store := verdict.Store{Dir: t.TempDir()}
-			r, err := Do(t.Context(), Options{Store: store, Settings: shortTry(t, program)})
+			o := Options{Store: store, Settings: shortTry(t, program)}
+			if program == "filters copies" {
+				o.Input = repeatedKeys()
+			}
+			r, err := Do(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -221,5 +290,55 @@ func TestAMissingTopicLeavesACorrectProgramItsVerdict(t *testing.T) {
 				tell(t, r)
 			}
 		})
+	}
+}
+
+func TestTheRepeatedBaselineOfAnAggregateDoesNotWaitAgain(t *testing.T) {
+	t.Parallel()
+	o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: shortTry(t, "restores and counts"), Input: repeatedKeys()}
+	if err := o.resolve(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s := open(o, "aggregate")
+	defer s.guard.close()
+	if err := s.learn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if took := s.result.Learned.Seconds; len(s.discarded) != 1 || took >= stallTimeout.Seconds() {
+		t.Errorf("%d discarded runs, and the last run took %.1f s; want 1, and no wait for it to read its output", len(s.discarded), took)
+	}
+	otherBatches := judge.NewYield("receipts")
+	otherBatches.Counts["account-0"] = 2
+	if !s.first.endsLikeDiscarded([]judge.Yield{otherBatches}) {
+		t.Error("with other updates than the discarded run, it waits for results after its last commit")
+	}
+}
+
+func TestNoVerdictForAMissingTopicSaysThatRunsCutThePlanShort(t *testing.T) {
+	t.Parallel()
+	s := shortTry(t, "drops copies")
+	s.Runs = 1
+	_, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
+	if text := fmt.Sprint(err); !strings.Contains(text, "no verdict. Only ") || !strings.Contains(text, "raise --runs") {
+		t.Errorf("the try ended with %v, want advice on --runs", err)
+	}
+}
+
+func TestTheAdviceAfterTheLastRepetitionWorks(t *testing.T) {
+	t.Parallel()
+	s := shortTry(t, "exits at many topics")
+	s.Runs = 1
+	_, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
+	flags := regexp.MustCompile(`--topic ([\w-]+)`).FindAllStringSubmatch(fmt.Sprint(err), -1)
+	if !strings.Contains(fmt.Sprint(err), "repeated 4 times") || len(flags) != maxDiscarded+1 {
+		t.Fatalf("the try ended with %v, want the repetitions and the topic of each run", err)
+	}
+	s.Topics = map[string]int32{}
+	for _, flag := range flags {
+		s.Topics[flag[1]] = s.Partitions
+	}
+	r, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
+	if err != nil || r.Learned.Out != 6 {
+		t.Errorf("with those topics: %d results, %v; want 6", r.Learned.Out, err)
 	}
 }

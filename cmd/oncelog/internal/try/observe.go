@@ -119,7 +119,7 @@ func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yie
 		return err
 	}
 	if t.control {
-		r.NeverCommits = e.NeverCommits()
+		r.NeverCommits, r.Written = e.NeverCommits(), story.Written(e.Story, t.settings.Inputs)
 		r.Unstable, r.Unordered = e.FindUnstable()
 		if t.learned.MayAggregate { // so the other runs still wait in awaitTurn
 			t.learned.Aggregates = e.Aggregates

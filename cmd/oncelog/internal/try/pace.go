@@ -54,7 +54,7 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 			p.working, p.committed = traffic.story(), committed
 		}
 		polls := first && traffic.usedServiceWithin(t.settings.Quiet) // requests that name no record may be work
-		done := !open && (t.isComplete(now) || committed && t.matchesDiscarded(now))
+		done := !open && (t.isComplete(now) || committed && t.endsLikeDiscarded(now))
 		if len(t.programs) == 0 || !changed && !polls && (done || traffic.quiet() >= t.settings.Patience()) {
 			p.results = now
 			return p, nil

@@ -102,6 +102,9 @@ func (r *round) finish(ctx context.Context, i int, run verdict.Run) {
 		r.result.Apart = cmp.Or(run.Problem, run.Result())
 		r.stop(errCrowded)
 		return
+	case act == plan.Nothing && r.controlRefutes(&run):
+		r.stop(errRefuted)
+		return
 	case act == plan.Nothing && run.Outcome != verdict.Kept:
 		r.stop(errUnlike)
 	case act == plan.Nothing:

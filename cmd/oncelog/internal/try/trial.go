@@ -47,6 +47,7 @@ type trial struct {
 	concurrent  bool                   // other runs execute concurrently
 	hasBacklog  bool                   // its input is that of plan.Backlog
 	control     bool                   // it is the control run, without a failure
+	hasSuspects bool                   // it begins with the topics of session.suspects
 	withheld    []*kgo.Record          // the part of the input that is not written yet
 	duplicates  []*kgo.Record          // copies of input records that are written directly after the input
 	omitted     []*kgo.Record          // records outside input that a result may name: they are left out, written later, or aborted
@@ -92,6 +93,7 @@ type baselineState struct {
 	quota        *quota                  // nil without a backlog
 	missing      missingTopics
 	results      []judge.Yield // pace.results
+	commitsLast  bool          // Learned.CommitsLast
 	repeats      *trial        // the discarded baseline run whose missing topics it has; nil if there is none
 }
 
@@ -320,7 +322,7 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 	producer, lags := t.settings.IsProducer(), t.cluster.traffic.lagsOnOwnRecords()
 	if t.learned == nil {
 		switch {
-		case lags, wrote == 0 && !t.settings.HasOtherEffects() && !t.cluster.traffic.startedAtEnd():
+		case lags && !t.onlyRestores(), wrote == 0 && !t.settings.HasOtherEffects() && !t.cluster.traffic.startedAtEnd():
 			return long // it must write something
 		case producer: // it may end by itself
 			return 5 * quiet
@@ -339,7 +341,7 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 		return max(3*quiet+t.usualPause(), t.timeToCommit())
 	case t.cluster.traffic.any(func(l *story.Line) bool { return l.Change == story.Resumed }): // a zombie may first have to reconnect
 		return 3 * quiet
-	case wrote < t.learned.Written:
+	case wrote < t.learned.Written, t.control && t.hasSuspects: // as long as in the baseline run
 		return 2 * quiet
 	}
 	return quiet

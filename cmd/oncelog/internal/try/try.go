@@ -76,6 +76,7 @@ type session struct {
 
 	first     *trial   // the baseline run, once it has ended
 	discarded []*trial // earlier baseline runs, which have lacked a topic
+	suspects  []string // see suspectTopics
 
 	observed *judge.Observation // with hasBacklog: of its last run that was judged
 
@@ -150,7 +151,8 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 func (s *session) tryFailures(ctx context.Context) error {
 	for {
 		err := s.tryAll(ctx, plan.Choose(&s.result.Learned, &s.result.Settings))
-		if err == nil || ctx.Err() != nil || !s.canRepeatBaseline() || !s.controlBlamesTopics() {
+		isSpoiled := errors.Is(err, errRefuted) || err != nil && s.canRepeatBaseline() && s.controlBlamesTopics()
+		if !isSpoiled || ctx.Err() != nil {
 			return err
 		}
 		s.reportProgress(Progress{StartsOver: true})
@@ -237,7 +239,7 @@ func (s *session) laterTrial(dir string) *trial {
 	t.sent, t.places = t.learned.Sent, t.learned.Places
 	t.dir = dir
 	t.earlier = s.earlier
-	t.controlDone = s.controlDone
+	t.controlDone, t.hasSuspects = s.controlDone, len(s.suspects) > 0
 	if t.learned.StartsAtEnd {
 		t.phase = unwritten
 	}

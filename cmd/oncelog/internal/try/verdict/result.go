@@ -145,6 +145,7 @@ type Run struct {
 	HitLastRecords bool          `json:"-"` // its failure waits for an overtaking commit; see Observation.HitLastRecords
 	Traits         judge.Traits  `json:"-"`
 	BaselineCauses []judge.Cause `json:"-"` // of the control run, for Result
+	Written        []string      `json:"-"` // of the control run: the topics that the program wrote to
 	NeverCommits   bool          `json:"-"` // the program had time to commit offsets, and did not
 }
 
