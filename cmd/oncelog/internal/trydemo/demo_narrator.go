@@ -147,9 +147,9 @@ func (n *narrator) end(r *demo.Result, short bool) error {
 			n.printf("\n")
 			n.printWrapped("A common mistake: ", n.demo.Correction)
 		}
-		n.printf("\nThe client code:   oncelog demo show %s\n", n.demo.Name)
+		n.printf("\nThe client code:               oncelog demo show %s\n", n.demo.Name)
 		if n.alone && n.demo.Anywhere() {
-			n.printf("In a browser:      http://%s/#demo=%s, while oncelog dev runs\n", cli.DefaultConsole, n.demo.Name)
+			n.printf("In the console of oncelog dev: http://%s/#demo=%s\n", cli.DefaultConsole, n.demo.Name)
 		}
 	}
 	for _, wrong := range r.Failed {
