@@ -2,7 +2,9 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -35,7 +37,11 @@ func rankOf(name string, isActive bool) rank {
 }
 
 func transactionRank(t kmsg.ListTransactionsResponseTransactionState) rank {
-	return rankOf(t.TransactionalID, !slices.Contains([]string{"Empty", "CompleteCommit", "CompleteAbort", "Dead"}, t.TransactionState))
+	return rankOf(t.TransactionalID, isUnfinished(t.TransactionState))
+}
+
+func isUnfinished(transactionState string) bool {
+	return !slices.Contains([]string{"Empty", "CompleteCommit", "CompleteAbort", "Dead"}, transactionState)
 }
 
 // groupRank returns the rank of a group in a state. It is active if it has members, or if its broker does not report states.
@@ -65,4 +71,74 @@ func groupsByRank(groups []Group) []Group {
 func topicsInOrder(topics []kmsg.MetadataResponseTopic) []kmsg.MetadataResponseTopic {
 	slices.SortFunc(topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(nameOf(a), nameOf(b)) })
 	return byRank(topics, func(t kmsg.MetadataResponseTopic) rank { return rankOf(nameOf(t), !t.IsInternal) })
+}
+
+// partitionsInUse returns the partitions of unfinished transactions, and then those that members of groups have. It asks the brokers
+// only if m has more partitions than the view shows. Errors are left to the queries of the state, which repeat these requests.
+func (v *view) partitionsInUse(ctx context.Context, m *kmsg.MetadataResponse) (used []TopicAndPart) {
+	total := 0
+	for _, t := range m.Topics {
+		total += len(t.Partitions)
+	}
+	if total <= v.limits.partitions {
+		return nil
+	}
+	nodes := slices.DeleteFunc(v.nodes(m), func(n *node) bool { return !v.mayRespond(n.id) })
+	var all sync.WaitGroup
+	for _, n := range nodes {
+		all.Go(func() {
+			n.queryEach(ctx, nodeTimeout, []queryStep{{"transactions", n.queryTransactions}, {"groups", n.queryGroups}})
+		})
+	}
+	all.Wait()
+	var transactions []Transaction
+	var groups []Group
+	for _, n := range nodes {
+		transactions, groups = append(transactions, n.transactions...), append(groups, n.groups...)
+	}
+	slices.SortFunc(transactions, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
+	for _, t := range byRank(transactions, func(t Transaction) rank { return rankOf(t.ID, true) }) {
+		if isUnfinished(t.State) {
+			used = append(used, t.Partitions...)
+		}
+	}
+	for _, g := range groupsByRank(groups) {
+		for _, member := range g.Members {
+			used = append(used, member.Assignment...)
+		}
+	}
+	return used
+}
+
+// keepPartitions sorts the partitions of topics, and removes all but limit of them. It keeps those of first in that order, and then
+// the others in the order of topics. It returns how many it has removed.
+func keepPartitions(topics []kmsg.MetadataResponseTopic, first []TopicAndPart, limit int) (removed int) {
+	var all []TopicAndPart
+	for _, t := range topics {
+		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+		for _, p := range t.Partitions {
+			all = append(all, TopicAndPart{nameOf(t), p.Partition})
+		}
+	}
+	if len(all) <= limit {
+		return 0
+	}
+	isKept := make(map[TopicAndPart]bool, len(all))
+	for _, at := range all {
+		isKept[at] = false
+	}
+	free := limit
+	for _, at := range slices.Concat(first, all) {
+		if kept, exists := isKept[at]; exists && !kept && free > 0 {
+			isKept[at] = true
+			free--
+		}
+	}
+	for i, t := range topics {
+		topics[i].Partitions = slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool {
+			return !isKept[TopicAndPart{nameOf(t), p.Partition}]
+		})
+	}
+	return len(all) - limit
 }

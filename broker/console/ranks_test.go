@@ -116,3 +116,40 @@ func TestTheLimitKeepsThePartitionsOfApplications(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLimitKeepsThePartitionsThatAreInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		admin := kadm.NewClient(connect(t, r.client()...))
+		for name, partitions := range map[string]int32{"empty": 300, "orders": 2, "returns": 1} {
+			_, err := admin.CreateTopic(t.Context(), partitions, 1, nil, name)
+			succeed(t, err)
+		}
+		join := func(topic string) {
+			connect(t, r.client(kgo.ConsumerGroup("of-"+topic), kgo.ConsumeTopics(topic))...)
+			time.Sleep(10 * time.Second)
+		}
+		check := func(want string) {
+			t.Helper()
+			s := fetchJSON[console.State](t, r.page, "/api/state")
+			var got []string
+			for _, topic := range s.Topics {
+				if !topic.Internal {
+					got = append(got, fmt.Sprint(topic.Name, ":", len(topic.Partitions)))
+				}
+				if topic.Name == "orders" && (len(topic.Partitions) == 0 || topic.Partitions[0].HighWatermark != 1) {
+					t.Errorf("the record of the transaction is missing in %+v", topic)
+				}
+			}
+			if fmt.Sprint(got) != want || !hasWarning(s, "partitions are not shown") {
+				t.Errorf("the partitions are %v, with the warnings %q; want %s and a warning", got, s.Warnings, want)
+			}
+		}
+		r.transact("shop", false)
+		check("[empty:299 orders:1 returns:0]")
+		join("returns")
+		check("[empty:298 orders:1 returns:1]")
+		join("empty") // a group cannot displace the transaction
+		check("[empty:299 orders:1 returns:0]")
+	})
+}

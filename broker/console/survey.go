@@ -116,7 +116,7 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 	state := new(State)
 	nodes := v.nodes(metadata)
 	logs := map[TopicAndPart]*led{}
-	for _, l := range v.layOut(state, metadata, nodes) {
+	for _, l := range v.layOut(state, metadata, nodes, nil) {
 		l.internal = true // the survey does not decode records
 		logs[TopicAndPart{l.topic, l.partition}] = l
 	}

@@ -81,7 +81,7 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	s.Software = v.softwareName(ctx)
 	s.ClusterID = protocol.ValueOr(response.ClusterID, "")
 	nodes := v.nodes(response)
-	partitions := v.layOut(s, response, nodes)
+	partitions := v.layOut(s, response, nodes, v.partitionsInUse(ctx, response))
 	var all sync.WaitGroup
 	all.Go(func() { v.queryNodes(ctx, s, response) })
 	for _, n := range nodes {
@@ -220,22 +220,17 @@ func (v *view) queryNodes(ctx context.Context, s *State, m *kmsg.MetadataRespons
 }
 
 // layOut creates the topics and partitions of s from the metadata m, up to the configured number of partitions, and
-// adds each partition to the list of its leader among nodes. It returns all these partitions.
-func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node) (all []*led) {
+// adds each partition to the list of its leader among nodes. It returns all these partitions. At the limit, it prefers those of first.
+func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node, first []TopicAndPart) (all []*led) {
 	s.Topics = []Topic{}
 	known := map[place]*tail{}
-	total, left := 0, 0
-	for _, t := range topicsInOrder(m.Topics) {
+	topics := topicsInOrder(m.Topics)
+	left := keepPartitions(topics, first, v.limits.partitions)
+	for _, t := range topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("topic %s: %v", nameOf(t), err))
 			continue
 		}
-		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
-		if remaining := v.limits.partitions - total; len(t.Partitions) > remaining {
-			left += len(t.Partitions) - remaining
-			t.Partitions = t.Partitions[:remaining]
-		}
-		total += len(t.Partitions)
 		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions)), id: t.TopicID}
 		for i, p := range t.Partitions {
 			one := &topic.Partitions[i]
