@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
@@ -66,10 +67,12 @@ func twoReplicaSettings(s *settings.Broker) (names []string) {
 }
 
 // newTwoReplicaTopics returns the sorted names of the topics that have a partition with two replicas in next, but not in old.
+// It leaves out those of the conformance suite, which has cases for two replicas.
 func newTwoReplicaTopics(old, next *topicSet) (names []string) {
 	for _, t := range next.changed {
 		was := old.ids[t.ID]
-		if hasTwoReplicas(t.Topic) && (was == nil || !hasTwoReplicas(was.Topic)) {
+		isNew := hasTwoReplicas(t.Topic) && (was == nil || !hasTwoReplicas(was.Topic))
+		if isNew && checkers.OfName(t.Name) != checkers.Suite {
 			names = append(names, t.Name)
 		}
 	}

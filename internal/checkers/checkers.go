@@ -24,7 +24,7 @@ const suitePrefix = `oncelog-[0-9a-f]{8}-[a-z0-9-]+-\d+-`
 var (
 	quotaClient  = lazy.Regexp(`^` + suitePrefix + `client\d+$`)
 	verifyWorker = lazy.Regexp(`^` + Verify + `/[a-z-]+(-\d+)?/\d+$`)
-	suiteName    = lazy.Regexp(`^(dlq\.)?` + suitePrefix + `[a-z]+\d+$`)
+	suiteName    = lazy.Regexp(`^(dlq\.)?` + suitePrefix + `[a-z]+\d+(-orders)?$`)      // a case for prefixes adds the suffix
 	verifyName   = lazy.Regexp(`^(dlq\.)?` + Verify + `-[0-9a-f]{1,16}(-[a-z0-9-]+)?$`) // with the seed
 )
 
@@ -52,4 +52,15 @@ func OfName(name string) string {
 		return Suite
 	}
 	return ""
+}
+
+// IsSuiteUser reports whether a principal, such as User:alice, is a user that the suite has created.
+func IsSuiteUser(principal string) bool {
+	name, isUser := strings.CutPrefix(principal, "User:")
+	return isUser && OfName(name) == Suite
+}
+
+// IsOfCase reports whether the suite has chosen a name for one of the cases below an id, such as produce/codec.
+func IsOfCase(name, id string) bool {
+	return OfName(name) == Suite && strings.HasPrefix(name[len("oncelog-01234567-"):], strings.ReplaceAll(id, "/", "-")+"-")
 }

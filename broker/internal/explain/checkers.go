@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/history"
 	"github.com/oncelog/oncelog/internal/checkers"
@@ -31,17 +29,14 @@ func (q Query) within(h *history.History) Query {
 
 // omits reports whether q leaves out the problem of e as a mistake on purpose.
 func (q Query) omits(e *event.Event) bool {
-	return q.checkers != nil && q.checkers.IsOwn(e) && !isBrokersFault(e)
-}
-
-// isBrokersFault reports whether a problem of e is none that the two commands cause: a stored batch that is lost or a duplicate, a
-// failure of the disk, or a missing dead letter outside the suite, which has cases for that.
-func isBrokersFault(e *event.Event) bool {
-	return e.Kind == event.Append || e.Code == kerr.KafkaStorageError.Code || isLostLetter(e) && history.CheckerOf(e) != checkers.Suite
+	return q.checkers != nil && q.checkers.IsOwn(e) && isProvoked(q.checkers, e)
 }
 
 // omitsName reports whether q leaves out what concerns only this topic, group or transactional id.
 func (q Query) omitsName(name string) bool { return q.checkers != nil && q.checkers.Owns(name) }
+
+// omitsClient reports whether q leaves out advice on the settings of a client id.
+func (q Query) omitsClient(id string) bool { return q.checkers != nil && checkers.OfClient(id) != "" }
 
 // omission returns a sentence on the commands whose mistakes q leaves out of h, or "" if there are none.
 func (q Query) omission(h *history.History) string {
@@ -60,8 +55,12 @@ func (q Query) omission(h *history.History) string {
 		return ""
 	}
 	ids := slices.Sorted(maps.Keys(found))
-	return fmt.Sprintf("Not shown: the deliberate mistakes of %s. Use --client %s to see them.",
-		strings.ReplaceAll(strings.Join(ids, " and "), "-", " "), strings.Join(ids, " or "))
+	verb := "makes"
+	if len(ids) > 1 {
+		verb = "make"
+	}
+	return fmt.Sprintf("Not shown: errors of %s, which %s mistakes on purpose. Use --client %s to see them.",
+		strings.ReplaceAll(strings.Join(ids, " and "), "-", " "), verb, strings.Join(ids, " or "))
 }
 
 // A heldWarning is the warning for a mistake on purpose.
@@ -88,7 +87,7 @@ func (w *Warner) unlessDeliberate(e *event.Event, cause, do string) (string, str
 		}
 		return cause, do
 	}
-	if cause == "" || !w.checkers.IsOwn(e) || isBrokersFault(e) {
+	if cause == "" || !w.checkers.IsOwn(e) || !isProvoked(&w.checkers, e) {
 		return cause, do
 	}
 	held := heldWarning{request: request, cause: cause, do: do}

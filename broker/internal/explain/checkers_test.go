@@ -102,7 +102,7 @@ func TestAMistakeOfTheSuiteIsShownIfARuleHasHitIt(t *testing.T) {
 				_, _ = s.client(p.client).Broker(1).Request(t.Context(), p.request()) // each rule makes it fail in another way
 				time.Sleep(time.Second)
 				summary, text := s.summaryOf(queryOf(s.events()), 5)
-				wantPhrases(t, text, words, "Not shown: the deliberate mistakes of oncelog conformance. Use --client oncelog-conformance")
+				wantPhrases(t, text, words, "Not shown: errors of oncelog conformance, which makes mistakes on purpose. Use --client")
 				if len(summary.Entries) != 1 || strings.Contains(text, suiteID+"0") {
 					t.Errorf("want only the request that was hit:\n%s", text)
 				}
@@ -139,7 +139,7 @@ func TestOtherErrorsAreShownAmongThoseOfTheChecks(t *testing.T) {
 	reject("shop", kerr.MessageTooLarge)
 	reject(checkers.Verify, kerr.KafkaStorageError)
 	for range 2000 {
-		reject(checkers.Verify, kerr.MessageTooLarge)
+		reject(checkers.Verify, kerr.ProducerFenced)
 	}
 	summary, err := explain.SummarizeEvents(events, false, explain.Query{}, context.DeadlineExceeded)
 	if err != nil {

@@ -17,6 +17,7 @@
 //	clears.go          keeps the deletions of a clear apart from losses
 //	resets.go          explains the errors that a reset has caused; shared.go leaves out what belongs to earlier tests
 //	checkers.go        leaves out the mistakes that oncelog conformance and oncelog verify make on purpose
+//	provoked.go        lists the errors that they get from a healthy broker
 //	facts.go           finds the events that led to a problem
 //	summary.go         ranks and groups the problems for the text; recovered.go finds the errors that it only counts
 //	named.go           notes what a test has waited for, which that text puts first

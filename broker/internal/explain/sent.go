@@ -84,6 +84,7 @@ type fetchHistories struct {
 	err    error
 	readAt time.Time
 	since  time.Time // earlier gaps are not mentioned
+	query  Query     // neither are those of the clients that it omits
 }
 
 func readFetchHistories(ctx context.Context, client *kgo.Client, topics ...string) (h fetchHistories) {

@@ -85,7 +85,7 @@ func ReadingProblems(
 	if histories.err != nil {
 		return nil, []string{fmt.Sprintf(notKnown, histories.err)}
 	}
-	histories.since = q.Since
+	histories.since, histories.query = q.Since, q
 	checking, cancel := step(ctx, answerTime)
 	defer cancel()
 	candidates, unknown := histories.candidatesWithin(checking, all, wanted)
@@ -138,6 +138,7 @@ func (h fetchHistories) candidatesWithin(
 	ctx context.Context, all *history.History, wanted func(*event.Event) bool,
 ) (found []*candidate, unknown []string) {
 	gaps := map[string][]string{} // topics, by the reason
+	isMentioned := func(r *readers.Range) bool { return h.isRecent(r) && !h.query.omitsClient(r.Client) }
 	var coverages []*coverage
 	for _, topic := range h.newestFirst() {
 		if ctx.Err() != nil {
@@ -150,7 +151,7 @@ func (h fetchHistories) candidatesWithin(
 			for _, reader := range p.readers {
 				found = append(found, p.candidates(reader)...)
 				coverages = append(coverages, &coverage{readership: p, reader: reader, topics: h.topics})
-				if r := history.First(reader.Possible, h.isRecent); r != nil {
+				if r := history.First(reader.Possible, isMentioned); r != nil {
 					client := r.Client
 					missing = cmp.Or(missing, "the fetches of the client id "+client+" do not show their group. Give each consumer its own client.id")
 				}

@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,7 +17,7 @@ func TestTheChecksLeaveAQuietBroker(t *testing.T) {
 	t.Parallel()
 	for client, command := range map[string]string{
 		"oncelog-conformance": "conformance run txn/timeout/1 recovery/abort/1 quota/partitions/1 group/fence topic/create " +
-			"deadletter/record/6 deadletter/topic/4",
+			"protocol/sasl produce/codec deadletter/record/6 deadletter/topic/4",
 		"oncelog-verify": "verify run --duration 3s --keep --lifetime 1s --zombies 0.2 --workload append,etl,fence,abort,share",
 	} {
 		t.Run(client, func(t *testing.T) {
@@ -39,5 +41,31 @@ func TestTheChecksLeaveAQuietBroker(t *testing.T) {
 				t.Errorf("the log of dev is not empty:\n%.2000s", log)
 			}
 		})
+	}
+}
+
+// The suite's cases for logins, permissions and two replicas leave no trace, but the wrong password of its user does.
+func TestTheSuiteLeavesOnlyItsUsersMistakeInACluster(t *testing.T) {
+	long(t)
+	t.Parallel()
+	p := start(t, "dev", "--port", "0", "--brokers", "3", "--user", "alice:secret", "--acl")
+	as := func(password, command string) (code int, output string) {
+		file := filepath.Join(t.TempDir(), "password")
+		if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		login := []string{"-b", p.Bootstrap, "--sasl-mechanism", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", file}
+		code, out, errOut := execute(t, "", append(strings.Fields(command), login...)...)
+		return code, errOut + out
+	}
+	if code, out := as("secret", "conformance run --parallel 1 produce/leader/1 acl/rule/2 login"); code != cli.ExitOK {
+		t.Fatalf("the suite: exit %d: %s", code, out)
+	}
+	if code, out := as("wrong", "conformance run txn/zombie/3"); code == cli.ExitOK {
+		t.Fatalf("the suite has passed with a wrong password: %s", out)
+	}
+	stopCleanly(t, p)
+	if log := p.errs.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "the password is wrong); user alice") {
+		t.Errorf("want only the failed login of alice in the log of dev:\n%.2000s", log)
 	}
 }

@@ -120,6 +120,19 @@ var provokedBySuite = []string{
 	"dead letters of a share group were written without their keys and values",
 	"records of a share group were given up without dead letters",
 	"a client aborts a hanging transaction",
+	"permission missing",
+	"more permissions missing",
+}
+
+// isOfSuite reports whether an attribute of a log line names a group, a topic or a user that the conformance suite has created.
+func isOfSuite(a slog.Attr) bool {
+	switch a.Key {
+	case "group", "topic":
+		return checkers.OfName(a.Value.String()) == checkers.Suite
+	case "principal":
+		return checkers.IsSuiteUser(a.Value.String())
+	}
+	return false
 }
 
 // withoutFailedLogins is a handler that omits the line that a broker logs for each failed attempt to log in to a Kafka listener,
@@ -132,8 +145,7 @@ func (h withoutFailedLogins) Handle(ctx context.Context, r slog.Record) error {
 		if attribute.Key == "mechanism" && strings.HasPrefix(r.Message, "login failed") {
 			return nil
 		}
-		isName := attribute.Key == "group" || attribute.Key == "topic"
-		if isName && slices.Contains(provokedBySuite, r.Message) && checkers.OfName(attribute.Value.String()) == checkers.Suite {
+		if slices.Contains(provokedBySuite, r.Message) && isOfSuite(attribute) {
 			return nil
 		}
 	}
