@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -97,27 +96,19 @@ func isDenial(e *event.Event, code *kerr.Error) bool {
 	return code == kerr.TopicAuthorizationFailed || code == kerr.GroupAuthorizationFailed || code == kerr.ClusterAuthorizationFailed
 }
 
-// isProvokedFailure reports whether a case of the suite provokes the failed connection or login e.
+// isProvokedFailure reports whether a case of the suite provokes the failed connection or login e. A run with a wrong or missing
+// login has the same events as the cases for these mistakes, but it ends before any case.
 func isProvokedFailure(c *history.Checkers, e *event.Event) bool {
 	switch api := kmsg.Key(e.API); e.Action {
 	case connfail.Login:
-		isMadeUpMechanism := api == kmsg.SASLHandshake && strings.HasSuffix(e.Reason, " UNKNOWN")
-		return isMadeUpMechanism || checkers.OfName(userOfLogin(e)) == checkers.Suite
+		return c.IsAmongCases(e)
 	case connfail.Version:
 		return api == kmsg.AddPartitionsToTxn // the versions for brokers
 	case connfail.WrongProtocol:
 		if api == kmsg.SASLHandshake { // where there are no logins; the case tries two versions, and a run with wrong flags only one
 			return !c.IsOnlyHandshake(e)
 		}
-		// A run without a needed login fails with Metadata too, but before any case.
 		return api == kmsg.SASLAuthenticate || api == kmsg.Metadata && c.IsAmongCases(e)
 	}
 	return false
-}
-
-// userOfLogin returns the user of the failed login e, or "". The event has it only in its reason: see connfail.Error.Emit.
-func userOfLogin(e *event.Event) string {
-	_, rest, _ := strings.Cut(e.Reason, "; user ")
-	user, _, _ := strings.Cut(rest, ", mechanism ")
-	return user
 }

@@ -75,9 +75,11 @@ func TestOnlyWhatTheChecksProvokeIsLeftOut(t *testing.T) {
 		return rejectionOf(client, kmsg.Produce, code, inCase(id))
 	}
 	ofCase, idle := produce(suite, kerr.CorruptMessage, "produce-batch-1"), event.Of(event.Advance)
+	newUser := event.Of(event.Request)
+	newUser.Client, newUser.API = suite, kmsg.AlterUserSCRAMCredentials.Int16()
 	for name, c := range map[string]struct{ shown, hidden []event.Event }{
-		"a wrong password":         {[]event.Event{login("alice")}, []event.Event{login(user)}},
-		"a wrong mechanism":        {[]event.Event{mechanism("GSSAPI")}, []event.Event{mechanism("UNKNOWN")}},
+		"a wrong password":         {[]event.Event{login("alice")}, []event.Event{newUser, login(user)}},
+		"a wrong mechanism":        {[]event.Event{mechanism("GSSAPI")}, []event.Event{ofCase, mechanism("UNKNOWN")}},
 		"no login":                 {[]event.Event{noLogin(suite)}, []event.Event{ofCase, noLogin(suite)}},
 		"no login after a run":     {[]event.Event{ofCase, idle, idle, idle, noLogin(suite)}, nil},
 		"no login of verify":       {[]event.Event{ofCase, noLogin(verify)}, nil},

@@ -55,7 +55,8 @@ func (c *Checkers) followCases(e *event.Event) {
 	if e.Kind != event.Leader && checkers.OfClient(e.Client) != checkers.Suite {
 		return
 	}
-	if checkers.OfName(cmp.Or(e.Topic, e.Group, e.TransactionalID)) == checkers.Suite {
+	changesUser := e.API == kmsg.AlterUserSCRAMCredentials.Int16()
+	if changesUser || checkers.OfName(cmp.Or(e.Topic, e.Group, e.TransactionalID)) == checkers.Suite {
 		c.lastCase = e.At
 	} else if e.Kind == event.Refused && e.At-c.lastCase < caseWindow {
 		c.amongCases = withKey(c.amongCases, e.At, c.Limit)

@@ -58,11 +58,11 @@ func TestTheSuiteLeavesOnlyItsUsersMistakeInACluster(t *testing.T) {
 		code, out, errOut := execute(t, "", append(strings.Fields(command), login...)...)
 		return code, errOut + out
 	}
-	if code, out := as("secret", "conformance run --parallel 1 produce/leader/1 acl/rule/2 login"); code != cli.ExitOK {
-		t.Fatalf("the suite: exit %d: %s", code, out)
-	}
 	if code, out := as("wrong", "conformance run txn/zombie/3"); code == cli.ExitOK {
 		t.Fatalf("the suite has passed with a wrong password: %s", out)
+	}
+	if code, out := as("secret", "conformance run --parallel 1 produce/leader/1 acl/rule/2 login"); code != cli.ExitOK {
+		t.Fatalf("the suite: exit %d: %s", code, out)
 	}
 	stopCleanly(t, p)
 	if log := p.errs.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "the password is wrong); user alice") {
