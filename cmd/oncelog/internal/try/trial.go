@@ -94,7 +94,7 @@ type baselineState struct {
 	missing      missingTopics
 	results      []judge.Yield // pace.results
 	commitsLast  bool          // Learned.CommitsLast
-	repeats      *trial        // the discarded baseline run whose missing topics it has; nil if there is none
+	repeats      *trial        // the discarded baseline run that this run repeats, or nil
 }
 
 // A failureState records how the failure of a run went.
