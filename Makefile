@@ -16,7 +16,7 @@ MOST     ?= 8
 SOAK     ?= 10m
 KGO      := v1.22.2
 # go test starts packages in the order of its arguments, so each list of packages begins with those that take longest.
-RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./broker/... ./log/... ./replication/... ./txn/... \
+RACE     ?= ./broker/brokertest ./replication ./broker ./testkit/await ./log ./broker/... ./log/... ./replication/... ./txn/... ./testkit/... ./internal/... \
 	./conformance/... ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/processes ./cmd/oncelog/internal/try/... \
 	./cmd/oncelog/internal/local ./cmd/oncelog/internal/demo/web
 
@@ -32,7 +32,7 @@ SAME_BUILD := test test-all test-long test-patterns patterns family hazards race
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) $(BUILD_FLAGS)
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
-# Tests take their seed from ONCELOG_SEED (protocol/testseed), and property tests from RAPID_SEED. SEED=n repeats a run.
+# Tests take their seed from ONCELOG_SEED (internal/testing/testseed), and property tests from RAPID_SEED. SEED=n repeats a run.
 NEW_SEED := $(or $(filter-out 0,$(SEED)),$(shell date +%s))
 test-all test-long race crash judge: export ONCELOG_SEED = $(NEW_SEED)
 test-all test-long race: export RAPID_SEED = $(NEW_SEED)
@@ -72,7 +72,7 @@ check: build ## run the linters of Go, and check that earlier releases stay comp
 	@! $(MAKE) -n help 2>&1 | grep 'overriding recipe'
 	@test -z "$$(gofmt -l .)" || { echo "gofmt -w these:"; gofmt -l .; exit 1; }
 	$(GO) vet ./...
-	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./broker/brokertest/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog/e2e ./replication
+	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./internal/testing/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog/e2e ./replication
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 	$(GO) tool -modfile=tools/go.mod actionlint -shellcheck= -pyflakes=
 ifndef TESTED # make test runs these too
@@ -84,7 +84,6 @@ endif
 	cd tools && $(GO) vet ./...
 	cd tools && $(GO) test ./...
 	cd tools && $(GO) test ./kafka/races -oncelog $(CURDIR)/bin/oncelog
-	cd tools && $(GO) run ./released -program $(CURDIR)/bin/oncelog
 
 lint: ## run the linters of the shell scripts, and of the programs in Python, JavaScript and Java
 	tools/lint.sh
@@ -109,7 +108,7 @@ race: ## run the packages with goroutines under the race detector
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it
-	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./broker/console ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/demo ./broker/internal/explain ./cmd/oncelog/internal/local -golden
+	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./testkit/console ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/demo ./testkit/explain ./cmd/oncelog/internal/local -golden
 	$(GO) test ./cmd/oncelog/e2e -run TestCommandReference -golden
 
 sim: ## break clusters of 1 to 5 brokers in virtual time, with faults drawn from seeds
@@ -215,7 +214,7 @@ baddisk: ## make disks reject writes, then cut the power (needs the right to mou
 	$(GO) test -count=1 -run '^TestBadDisk$$' -v -timeout 15m ./cmd/oncelog/e2e -baddisk 20
 
 planted: ## put known bugs into the broker, and check that the tests find them
-	$(GO) run ./broker/brokertest/planted/overlay bin/planted
+	$(GO) run ./internal/testing/planted/overlay bin/planted
 ifdef FUZZBUG
 	$(GO) test -C replication -count=1 -overlay $(CURDIR)/bin/planted/overlay.json -tags planted -timeout 60m \
 		-run '^TestHowOftenABugIsFound$$' -bug $(FUZZBUG) -members-from $(FROM) -members $(SEEDS)
@@ -236,7 +235,7 @@ flood: ## send each array of each request with 100,000 elements to a broker that
 ##@ Measure
 
 bench: ## run the micro-benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./protocol/... ./log/... ./replication/... ./txn/... ./broker/...
+	$(GO) test -run '^$$' -bench . -benchmem ./protocol/... ./log/... ./replication/... ./txn/... ./testkit/... ./internal/... ./broker/...
 
 figures: build ## measure oncelog beside Apache Kafka and kfake; write the figures of docs/results/performance.md
 	$(GO) run -C tools ./figures $(if $(QUICK),-quick) $(if $(WARMUPS),-warmups $(WARMUPS))
@@ -306,10 +305,10 @@ refused: build ## show what client libraries report when the broker rejects a re
 	tools/refused.sh
 
 schemas: ## compare which schemas are compatible with public responses of Confluent's registry
-	$(GO) test -count=1 -run '^TestPublicAnswers$$' -v ./broker/registry/schema -folder $(abspath $(FOLDER))
+	$(GO) test -count=1 -run '^TestPublicAnswers$$' -v ./internal/schema -folder $(abspath $(FOLDER))
 
 json-schemas: ## run the official tests of JSON Schema; SUITE is a checkout of json-schema-org/JSON-Schema-Test-Suite
-	$(GO) test -count=1 -run '^TestOfficialSuite$$' -v ./broker/registry/schema/jsonschema -suite $(abspath $(SUITE))
+	$(GO) test -count=1 -run '^TestOfficialSuite$$' -v ./internal/schema/jsonschema -suite $(abspath $(SUITE))
 
 avro-compare: ## compare 2,000 random Avro schemas and their records with Apache Avro's Java library
 	ONCELOG_SEED=$(NEW_SEED) tools/avro/run.sh
@@ -351,7 +350,6 @@ rolling: build ## upgrade and downgrade three brokers under load; OLD=program is
 
 record-release: build ## record the release NAME for released and check; commit what it writes
 	$(if $(NAME),,$(error NAME is missing, such as NAME=v1.2.0))
-	cd tools && $(GO) run ./released -program $(CURDIR)/bin/oncelog -write $(NAME)
 	$(GO) test -count=1 -run '^TestRecord$$' ./broker/brokertest/released -program $(CURDIR)/bin/oncelog -release $(NAME)
 	tools/release/docs.sh $(NAME)
 

@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group"
-	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/internal/fetching"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -35,7 +36,7 @@ func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp
 	}
 	if repeatsAllProtocols(req.Protocols) {
 		b.server.LogLimited(slog.LevelWarn, "member refused, because it lists each of its assignors more than once",
-			"group", protocol.Shorten(req.Group, kafkaerr.MaxShownName))
+			"group", phrase.Shorten(req.Group, kafkaerr.MaxShownName))
 		return kerr.InconsistentGroupProtocol
 	}
 	b.noteMemberChange(ctx)

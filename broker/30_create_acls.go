@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -57,7 +58,7 @@ func checkACLHost(host string) error {
 		return errors.New("the host of an ACL cannot be empty; use * for all hosts")
 	}
 	if hosts, err := netip.ParsePrefix(host); strings.Contains(host, "/") && (err != nil || hosts.Addr().Is4In6()) {
-		return fmt.Errorf("the host %q is not a valid range of addresses", protocol.Shorten(host, kafkaerr.MaxShownName))
+		return fmt.Errorf("the host %q is not a valid range of addresses", phrase.Shorten(host, kafkaerr.MaxShownName))
 	}
 	return nil
 }

@@ -10,12 +10,12 @@ import (
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
 	"github.com/oncelog/oncelog/broker/internal/access"
-	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
+	"github.com/oncelog/oncelog/internal/budget"
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
-	"github.com/oncelog/oncelog/protocol/budget"
 	"github.com/oncelog/oncelog/replication"
 )
 

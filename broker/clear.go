@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // clearTime limits a clear whose context has no earlier deadline.

@@ -11,10 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/fetching"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
+	"github.com/oncelog/oncelog/internal/fetching"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/txn"
 )
 
@@ -240,9 +241,9 @@ func notesAbout(partitions map[string][]namedPartition, format, rest string) (no
 		}
 		where := partitions[name][0].String()
 		if others := len(partitions[name]) - 1; others > 0 {
-			where += " and " + protocol.Count(others, "other partition")
+			where += " and " + phrase.Count(others, "other partition")
 		}
-		notes = append(notes, fmt.Sprintf(format, protocol.Printable(protocol.Shorten(name, longestName)), where))
+		notes = append(notes, fmt.Sprintf(format, phrase.Printable(phrase.Shorten(name, longestName)), where))
 	}
 	return notes
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/internal/fetching"
 )
 
 func TestAClearComparesAGroupOnlyWithWhatItClaims(t *testing.T) {

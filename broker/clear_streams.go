@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/library"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // This file keeps the changelogs of running Kafka Streams applications out of a clear. Streams restores its state from them after

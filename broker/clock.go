@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 

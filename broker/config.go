@@ -8,10 +8,10 @@ import (
 	"net"
 
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/freeport"
-	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // A Config configures the broker that Open starts. Its zero value is a durable broker with Kafka's defaults that
@@ -132,3 +132,6 @@ func IsTopicConfig(name string) bool {
 func IsGroupConfig(name string) bool {
 	return settings.IsGroupConfig(name)
 }
+
+// RequestableConfig returns a value with the same effect that a request can set for a config of a topic or group.
+func RequestableConfig(name, value string) string { return settings.Requestable(name, value) }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/protocol/scenario"
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 )
 
 // recordFrom is the address of a fresh Apache Kafka whose responses are recorded. tools/kafka/up.sh starts it with the

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // A sizeLog collects a broker's warnings.

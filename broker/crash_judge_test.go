@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/broker/internal/readtest"
+	"github.com/oncelog/oncelog/internal/testing/readtest"
 )
 
 // A judge compares a restarted broker with a history.

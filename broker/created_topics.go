@@ -9,10 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/history"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // A Metadata request that creates a topic still gets an error. This file reports the clients that then disconnect instead of
@@ -115,7 +114,7 @@ func (b *Broker) endConnection(conn int64) {
 		return
 	}
 	b.server.Go(func(ctx context.Context) {
-		if sleep.For(ctx, history.ReconnectTime) {
+		if sleep.For(ctx, event.ReconnectTime) {
 			b.emitMissingRetries(func(one awaitedRetry) bool { return one.conn == conn && !one.hasLater })
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // Starting a broker writes to the disk, to elect leaders and register the broker. So that a broker that was killed on a

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/brokertest/sweep"
+	"github.com/oncelog/oncelog/broker/internal/sweep"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 

@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"github.com/oncelog/oncelog/protocol/budget"
+	"github.com/oncelog/oncelog/internal/budget"
 )
 
 // This file sizes the buffer of a Fetch response, and reserves it in the budget for responses before it is taken.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/scenario"
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 )
 
 // The broker's responses to the group requests in testdata/groups match those recorded from Apache Kafka 4.3.1 (4.4.0 for

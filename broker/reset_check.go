@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
@@ -99,7 +100,7 @@ func (b *Broker) specAfterReset(s *settings.Broker, t NewTopic, brokers int) (cl
 func (b *Broker) checkReplicas(ctx context.Context, s *settings.Broker, spec cluster.TopicSpec, brokers int) error {
 	if spec.ReplicationFactor < 1 || int(spec.ReplicationFactor) > brokers {
 		return fmt.Errorf("topic %s would have %d replicas (default.replication.factor), but the cluster has %s",
-			spec.Name, spec.ReplicationFactor, protocol.Count(brokers, "broker"))
+			spec.Name, spec.ReplicationFactor, phrase.Count(brokers, "broker"))
 	}
 	resolved, err := settings.ForTopic(spec.Configs, s)
 	if err != nil {

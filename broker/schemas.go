@@ -9,8 +9,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/log"
-	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 

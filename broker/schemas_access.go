@@ -11,9 +11,9 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/server"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // AdmitToSchemas returns an error unless the HTTP request r may read the schemas or, if change is set, modify them. The

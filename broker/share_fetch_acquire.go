@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/internal/server"
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/log"
-	"github.com/oncelog/oncelog/protocol/budget"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
-	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // A ShareFetch returns as many records as it requests, released ones and new ones, even if another member holds most of

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/broker/share"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // newShareStates creates the share coordinator and connects it to this broker's metadata and settings.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -57,7 +58,7 @@ func (m *strictMode) reportHidden(ctx context.Context, topic string, named bool)
 // reportPartitions reports a response that has only shown of the actual partitions of a topic.
 func (m *strictMode) reportPartitions(ctx context.Context, topic string, shown, actual int) {
 	if shown < actual {
-		m.reportLateTopic(ctx, topic, "got a response without %s of %s", protocol.Count(actual-shown, "new partition"), topic)
+		m.reportLateTopic(ctx, topic, "got a response without %s of %s", phrase.Count(actual-shown, "new partition"), topic)
 	}
 }
 
@@ -80,7 +81,7 @@ func (m *strictMode) reportNoCoordinator(ctx context.Context, req *kmsg.FindCoor
 	if req.CoordinatorType != 0 {
 		what.group, what.transactionalID, noun = "", key, ""
 	}
-	what.text = "got COORDINATOR_NOT_AVAILABLE once for " + noun + protocol.Shorten(key, kafkaerr.MaxShownName)
+	what.text = "got COORDINATOR_NOT_AVAILABLE once for " + noun + phrase.Shorten(key, kafkaerr.MaxShownName)
 	m.reportTo(protocol.RequestFrom(ctx), what)
 }
 

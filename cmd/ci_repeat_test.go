@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 // smallSuite stands in for the browser tests. Its arguments are the end of TestMain, and the name and the body of a test.

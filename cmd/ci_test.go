@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 // A checkout has copies of the scripts of CI, and a PATH in which every program that builds, fetches or waits is a stand-in.

@@ -14,18 +14,18 @@ import (
 // publicPackages lists the packages outside cmd that other modules can import. Once released, their exported names must
 // keep working, so add one only if users need it.
 var publicPackages = strings.Fields(`
-	broker broker/auth broker/await broker/brokertest broker/brokertest/planted broker/brokertest/released
-	broker/brokertest/sweep broker/console broker/console/page broker/fault broker/fixture broker/group broker/group/consumer
-	broker/logread broker/proxy broker/quota broker/registry broker/registry/schema broker/registry/schema/avro
-	broker/registry/schema/difference broker/registry/schema/jsonschema broker/registry/schema/ordered
-	broker/registry/schema/protobuf broker/registry/serde broker/registry/store broker/rig broker/share broker/share/delivery
+	broker internal/auth testkit/await broker/brokertest internal/testing/planted broker/brokertest/released
+	broker/internal/sweep testkit/console testkit/console/page broker/fault testkit/fixture broker/group broker/group/consumer
+	testkit/logread broker/proxy broker/internal/quota broker/registry internal/schema internal/schema/avro
+	internal/schema/difference internal/schema/jsonschema internal/schema/ordered
+	internal/schema/protobuf internal/schema/serde broker/registry/store broker/rig broker/share broker/share/delivery
 	broker/share/store broker/why
-	conformance conformance/junit conformance/nemesis conformance/page conformance/report conformance/schemas
-	conformance/sharegroup conformance/sharegroup/sharetest conformance/verify conformance/wire
+	conformance internal/junit conformance/nemesis internal/page conformance/report conformance/schemas
+	internal/sharegroup internal/sharegroup/sharetest conformance/verify internal/wire
 	log log/compare log/vfs
-	protocol protocol/acl protocol/budget protocol/event protocol/freeport protocol/httpaccess protocol/iomutex protocol/lazy
-	protocol/lease protocol/memnet protocol/oserr protocol/pages protocol/procgroup protocol/record protocol/scenario
-	protocol/sleep protocol/spelling protocol/testseed protocol/textfile
+	protocol protocol/acl internal/budget protocol/event internal/freeport internal/httpaccess internal/iomutex internal/lazy
+	internal/lease protocol/memnet internal/oserr internal/pages internal/procgroup protocol/record internal/testing/scenario
+	internal/sleep internal/spelling internal/testing/testseed internal/textfile
 	replication replication/cluster replication/shard replication/shard/shardtest replication/transport
 	txn
 `)

@@ -20,109 +20,109 @@ const module = "github.com/oncelog/oncelog"
 // layers lists, for each part of the module, the parts that it may import. A package belongs to the longest key that is
 // a prefix of its path.
 var layers = map[string][]string{
-	"protocol/freeport":        {"protocol/oserr"},
-	"protocol/textfile":        {},
-	"protocol/lazy":            {},
-	"internal":                 {},
-	"protocol/oserr":           {},
-	"protocol/procgroup":       {},
-	"protocol/acl":             {},
-	"protocol/budget":          {},
-	"protocol/iomutex":         {"protocol/iomutex"},
-	"protocol":                 {"protocol"},
-	"internal/strictmode":      {"internal/strictmode"},
-	"internal/consolefile":     {"internal/consolefile"},
-	"internal/notes":           {"protocol"},
-	"internal/transient":       {"protocol/sleep"},
-	"internal/phrase":          {"protocol/spelling"},
-	"internal/checkers":        {"protocol/lazy"},
-	"internal/library":         {"protocol/lazy"},
-	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
-	"replication/transport":    {"protocol", "replication/transport"},
-	"replication/shard":        {"protocol/record", "protocol/event", "protocol/iomutex", "log", "replication", "replication/shard"},
-	"replication/cluster":      {"protocol/record", "protocol/acl", "log", "replication", "replication/shard", "replication/cluster"},
-	"txn":                      {"protocol", "log", "replication", "txn"},
-	"broker/group":             {"protocol", "log", "replication", "broker/group", "broker/internal/fetching"},
-	"broker/internal":          {},
-	"broker/internal/logfetch": {"protocol/record", "broker/internal/fetching"},
-	"broker/internal/search":   {"protocol", "broker/internal/logfetch", "broker/internal/search"},
-	"broker/group/consumer":    {},
-	"broker/share/delivery":    {},
-	"broker":                   {"protocol", "log", "replication", "txn", "broker"},
-	"broker/rig":               {"protocol", "log", "replication", "txn", "broker", "internal/latency"},
-	"broker/share/store":       {"protocol", "replication/shard", "broker/share"},
-	"broker/auth":              {"protocol/lazy", "protocol/textfile"},
-	"broker/registry":          {"protocol/record", "protocol/event", "protocol/iomutex", "protocol/lazy", "broker/registry"},
-	"broker/registry/store":    {"protocol/record", "replication/shard"},
-	"broker/registry/schema":   {"protocol/lazy", "broker/registry/schema"},
-	"broker/fault":             {"protocol", "broker/internal/commits", "broker/internal/decision"},
+	"internal/freeport":       {"internal/oserr"},
+	"internal/textfile":       {},
+	"internal/lazy":           {},
+	"internal":                {},
+	"internal/oserr":          {},
+	"internal/procgroup":      {},
+	"protocol/acl":            {},
+	"internal/budget":         {},
+	"internal/iomutex":        {"internal/iomutex"},
+	"protocol":                {"protocol"},
+	"internal/strictmode":     {"internal/strictmode"},
+	"internal/consolefile":    {"internal/consolefile"},
+	"internal/notes":          {"protocol"},
+	"internal/transient":      {"internal/sleep"},
+	"internal/phrase":         {"internal/spelling"},
+	"internal/checkers":       {"internal/lazy"},
+	"internal/library":        {"internal/lazy"},
+	"log":                     {"protocol/record", "protocol/event", "internal/lazy", "internal/iomutex", "log"},
+	"replication/transport":   {"protocol", "replication/transport"},
+	"replication/shard":       {"protocol/record", "protocol/event", "internal/iomutex", "log", "replication", "replication/shard"},
+	"replication/cluster":     {"protocol/record", "protocol/acl", "log", "replication", "replication/shard", "replication/cluster"},
+	"txn":                     {"protocol", "log", "replication", "txn"},
+	"broker/group":            {"protocol", "log", "replication", "broker/group", "internal/fetching"},
+	"broker/internal":         {},
+	"protocol/logfetch":       {"protocol/record", "internal/fetching"},
+	"testkit/internal/search": {"protocol", "protocol/logfetch", "testkit/internal/search"},
+	"broker/group/consumer":   {},
+	"broker/share/delivery":   {},
+	"broker":                  {"protocol", "log", "replication", "txn", "broker"},
+	"broker/rig":              {"protocol", "log", "replication", "txn", "broker", "internal/latency"},
+	"broker/share/store":      {"protocol", "replication/shard", "broker/share"},
+	"internal/auth":           {"internal/lazy", "internal/textfile"},
+	"broker/registry":         {"protocol/record", "protocol/event", "internal/iomutex", "internal/lazy", "broker/registry"},
+	"broker/registry/store":   {"protocol/record", "replication/shard"},
+	"internal/schema":         {"internal/lazy", "internal/schema"},
+	"broker/fault":            {"protocol", "internal/commits", "broker/internal/decision"},
 	// it is a client of any broker; brokertest is for tests
-	"broker/console": {
-		"protocol", "broker/logread", "broker/internal/search", "broker/internal/fetching", "broker/fault", "broker/console",
-		"broker/brokertest", "conformance/wire", "conformance/sharegroup", "internal/leaders",
+	"testkit/console": {
+		"protocol", "testkit/logread", "testkit/internal/search", "internal/fetching", "broker/fault", "testkit/console",
+		"broker/brokertest", "internal/wire", "internal/sharegroup", "internal/leaders",
 	},
 	"broker/proxy": {
-		"protocol", "broker/fault", "broker/internal/commits", "broker/internal/connfail", "broker/proxy", "conformance/wire",
-		"broker/internal/decision", "broker/internal/logfetch", "broker/internal/certname", "broker/internal/hostport",
+		"protocol", "broker/fault", "internal/commits", "protocol/connfail", "broker/proxy", "internal/wire",
+		"broker/internal/decision", "protocol/logfetch", "broker/internal/certname", "broker/internal/hostport",
 	},
 	"broker/brokertest/sim": { // tests only
-		"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup", "internal/clientstyle",
+		"protocol", "log", "replication", "broker", "conformance/verify", "internal/sharegroup", "internal/clientstyle",
 	},
 	"cmd":      {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
 	"examples": {"broker"},
 
-	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
+	"replication": {"protocol/record", "protocol/event", "internal/lease", "protocol/memnet", "internal/iomutex", "log", "replication"},
 	"conformance": {
-		"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "protocol/oserr", "protocol/procgroup",
+		"internal/freeport", "internal/lazy", "internal/textfile", "internal/sleep", "internal/iomutex", "internal/oserr", "internal/procgroup",
 		"conformance", "internal/latency", "internal/clientstyle", "internal/restarts",
 	},
 
 	// The parts of oncelog try that start nothing. None imports the package that performs the runs.
 	"cmd/oncelog/internal/try/story": {"protocol", "broker/fault"},
-	"cmd/oncelog/internal/try/match": {"protocol/lazy", "cmd/oncelog/internal/try/story"},
+	"cmd/oncelog/internal/try/match": {"internal/lazy", "cmd/oncelog/internal/try/story"},
 	"cmd/oncelog/internal/try/judge": {
 		"protocol", "broker/fault", "cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/match",
 		"cmd/oncelog/internal/try/internal/values",
 	},
 	"cmd/oncelog/internal/try/config": {
-		"protocol/lazy", "cmd/oncelog/internal/login", "cmd/oncelog/internal/try/match", "cmd/oncelog/internal/try/internal/address",
+		"internal/lazy", "cmd/oncelog/internal/login", "cmd/oncelog/internal/try/match", "cmd/oncelog/internal/try/internal/address",
 	},
 	"cmd/oncelog/internal/try/plan": {
 		"cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/match", "cmd/oncelog/internal/try/judge", "cmd/oncelog/internal/try/config",
 	},
-	"cmd/oncelog/internal/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "broker/console", "broker/why"}),
+	"cmd/oncelog/internal/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "testkit/console", "broker/why"}),
 	"cmd/oncelog/internal/try/report": slices.Concat(belowVerdict,
-		[]string{"protocol", "broker/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/internal/try/verdict"}),
+		[]string{"protocol", "testkit/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/internal/try/verdict"}),
 
 	// The analysis behind oncelog why.
-	"broker/internal/history":  {"protocol", "txn", "broker/fault", "broker/internal/history"},
-	"broker/internal/decision": {"protocol", "broker/internal/commits"},
-	"broker/internal/progress": {"protocol", "broker/logread", "broker/internal/fetching"},
-	"broker/internal/diagnosis": {
+	"testkit/history":           {"protocol", "txn", "broker/fault", "testkit/history"},
+	"broker/internal/decision":  {"protocol", "internal/commits"},
+	"testkit/internal/progress": {"protocol", "testkit/logread", "internal/fetching"},
+	"testkit/internal/diagnosis": {
 		"broker/fault", "broker/internal/decision",
-		"protocol", "broker/logread", "broker/internal/fetching", "broker/internal/history", "broker/internal/progress",
-		"broker/internal/readers", "broker/internal/account", "broker/internal/connfail", "internal/leaders",
+		"protocol", "testkit/logread", "internal/fetching", "testkit/history", "testkit/internal/progress",
+		"testkit/internal/readers", "testkit/internal/account", "protocol/connfail", "internal/leaders",
 	},
-	"broker/internal/account": {"protocol", "broker/logread", "broker/internal/history", "broker/internal/readers"},
+	"testkit/internal/account": {"protocol", "testkit/logread", "testkit/history", "testkit/internal/readers"},
 
-	"broker/internal/readers": {"protocol", "broker/logread", "broker/internal/history"},
-	"broker/internal/explain": {
-		"protocol", "replication", "txn", "broker/await", "broker/console", "broker/fault", "broker/logread", "broker/internal",
+	"testkit/internal/readers": {"protocol", "testkit/logread", "testkit/history"},
+	"testkit/explain": {
+		"protocol", "replication", "txn", "testkit/await", "testkit/console", "broker/fault", "testkit/logread", "broker/internal",
 		"internal/leaders",
 	},
 
-	"broker/internal/inject":     {"protocol", "broker"},
-	"broker/internal/deadletter": {"protocol/record", "log"},
+	"broker/internal/inject":  {"protocol", "broker"},
+	"broker/share/deadletter": {"protocol/record", "log"},
 
 	// The parts of a broker. None imports package broker, or a part that is listed after it.
-	"broker/internal/certname": {"broker/internal/hostport", "broker/auth"}, // auth is for its tests
-	"broker/internal/connfail": {"protocol"},
-	"broker/internal/kafkaerr": {"protocol"},
-	"broker/internal/testutil": {"protocol"},
-	"broker/internal/readtest": {},
-	"broker/internal/settings": slices.Concat(belowParts, []string{"replication", "broker/quota", "broker/share", "broker/group/consumer"}),
-	"broker/internal/access":   slices.Concat(belowParts, []string{"broker/internal/settings"}),
-	"broker/internal/server":   slices.Concat(belowParts, []string{"broker/internal/settings", "broker/internal/connfail", "broker/quota"}),
+	"broker/internal/certname":  {"broker/internal/hostport", "internal/auth"}, // auth is for its tests
+	"protocol/connfail":         {"protocol"},
+	"broker/internal/kafkaerr":  {"protocol"},
+	"broker/internal/testutil":  {"protocol"},
+	"internal/testing/readtest": {},
+	"broker/internal/settings":  slices.Concat(belowParts, []string{"replication", "broker/internal/quota", "broker/share", "broker/group/consumer"}),
+	"broker/internal/access":    slices.Concat(belowParts, []string{"broker/internal/settings"}),
+	"broker/internal/server":    slices.Concat(belowParts, []string{"broker/internal/settings", "protocol/connfail", "broker/internal/quota"}),
 	"broker/internal/membership": slices.Concat(belowParts, []string{
 		"replication", "broker/internal/certproof", "broker/internal/settings", "broker/internal/access", "broker/internal/server",
 	}),
@@ -130,7 +130,7 @@ var layers = map[string][]string{
 
 // belowParts lists what all parts of a broker may import.
 var belowParts = []string{
-	"protocol", "log", "replication/cluster", "broker/auth", "broker/internal/kafkaerr", "broker/internal/hostport",
+	"protocol", "log", "replication/cluster", "internal/auth", "broker/internal/kafkaerr", "broker/internal/hostport",
 	"broker/internal/certname",
 }
 
@@ -155,28 +155,28 @@ var belowVerdict = []string{
 
 // forTests lists the additional imports allowed in the tests of a part.
 var forTests = map[string][]string{
-	"broker/internal/diagnosis": {"broker/await", "broker/brokertest", "broker/internal/diagnosis"},
+	"testkit/internal/diagnosis": {"testkit/await", "broker/brokertest", "testkit/internal/diagnosis"},
 
 	"broker/internal/settings": {"broker/internal/testutil"},
 	"broker/internal/server":   {"broker/internal/testutil"},
-	"broker/internal/explain":  {"broker", "conformance/sharegroup"},
+	"testkit/explain":          {"broker", "internal/sharegroup"},
 
-	"log":                    {"protocol/scenario"},
-	"replication":            {"broker/brokertest/planted"}, // it imports nothing of the project
-	"broker/proxy":           {"broker", "log/vfs"},
-	"broker/console":         {"broker/proxy"},
-	"conformance":            {"broker/brokertest"}, // for the examples
-	"broker/internal/search": {"broker/brokertest", "broker/fault", "broker/proxy", "broker/internal/readtest"},
-	"broker/group/consumer":  {"protocol/scenario"},
-	"broker/share/delivery":  {"protocol"},
-	"broker/registry":        {"protocol/scenario", "replication/shard/shardtest"},
+	"log":                     {"internal/testing/scenario"},
+	"replication":             {"internal/testing/planted"}, // it imports nothing of the project
+	"broker/proxy":            {"broker", "log/vfs"},
+	"testkit/console":         {"broker/proxy"},
+	"conformance":             {"broker/brokertest"}, // for the examples
+	"testkit/internal/search": {"broker/brokertest", "broker/fault", "broker/proxy", "internal/testing/readtest"},
+	"broker/group/consumer":   {"internal/testing/scenario"},
+	"broker/share/delivery":   {"protocol"},
+	"broker/registry":         {"internal/testing/scenario", "replication/shard/shardtest"},
 }
 
 // clients lists the parts that connect to brokers as Kafka clients.
 var clients = []string{
-	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
-	"broker/internal/logfetch", "broker/internal/explain", "broker/why", "broker/internal/progress", "broker/internal/diagnosis",
-	"broker/internal/readtest", "internal/leaders", "internal/strictmode/unready",
+	"conformance", "cmd", "testkit/console", "testkit/logread", "testkit/internal/search", "testkit/fixture", "testkit/await", "broker/brokertest",
+	"protocol/logfetch", "testkit/explain", "broker/why", "testkit/internal/progress", "testkit/internal/diagnosis",
+	"internal/testing/readtest", "internal/leaders", "internal/strictmode/unready",
 }
 
 // banned lists imports that only the named parts may have.
@@ -290,7 +290,7 @@ func TestImportsPointDown(t *testing.T) {
 		}
 		isShared := slices.Contains([]string{"internal/library", "internal/hangup", "internal/notes", "internal/consolefile"}, target) ||
 			under(target, "internal/strictmode") || target == "internal/ownclient" || target == "internal/transient"
-		isForTests := target == "protocol/testseed" || target == "internal/sweep"
+		isForTests := target == "internal/testing/testseed" || target == "internal/testing/sweep"
 		if i.test && isForTests || isShared && (under(dir, "broker") || under(dir, "cmd")) {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 // the shell of macOS, as in a script. That includes the help, because docs/reference/commands.md has all of it.
 func TestCommandsCanBePasted(t *testing.T) {
 	checked := 0
-	for _, name := range slices.Concat(files(t, ".md"), filesBelow(t, "tools", ".md"), filesBelow(t, "broker/console/page", ".js")) {
+	for _, name := range slices.Concat(files(t, ".md"), filesBelow(t, "tools", ".md"), filesBelow(t, "testkit/console/page", ".js")) {
 		commands := markdownCommands
 		if path.Ext(name) == ".js" {
 			commands = consoleCommands

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // compareWithBaseline revises the verdict of r by the result of the same case in an earlier report, which may be nil,

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // A failureKind classifies a failed check. The most harmful kind has the lowest value.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/wire"
 )
 
 // maxFrame is the largest response that a case reads, in bytes.

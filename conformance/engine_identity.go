@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/oncelog/oncelog/conformance/wire"
 	"github.com/oncelog/oncelog/internal/checkers"
+	"github.com/oncelog/oncelog/internal/wire"
 )
 
 // suiteClient is the default client id of the suite's requests.

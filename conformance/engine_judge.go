@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/wire"
 )
 
 // targetCheck is the name of the check that fails if the tested broker dies. No level and no expectation allows that.

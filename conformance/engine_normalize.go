@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/conformance/wire"
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
+	"github.com/oncelog/oncelog/internal/wire"
 )
 
 // varies is recorded in place of a result that differed between rounds.

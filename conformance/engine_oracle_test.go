@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/wire"
 )
 
 // The embedded recordings of Apache Kafka confirm at least 170 cases, contain only known case ids, and show no failed

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/oserr"
+	"github.com/oncelog/oncelog/internal/oserr"
 )
 
 // apiVersions sends ApiVersions on c, in the nearest version that is offered, and returns the response. Every broker

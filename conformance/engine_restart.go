@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/internal/restarts"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // ErrRestart indicates that Config.Restart failed, did not return in time, or left a broker running.

@@ -8,10 +8,10 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/internal/printed"
-	"github.com/oncelog/oncelog/protocol/iomutex"
-	"github.com/oncelog/oncelog/protocol/procgroup"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/procgroup"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 const (

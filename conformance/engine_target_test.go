@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/freeport"
 )
 
 // tinyAddress is the environment variable with the address at which a child process of this test binary serves like serveTiny.

@@ -3,7 +3,7 @@ package log
 import (
 	"log/slog"
 
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/iomutex"
 )
 
 // Empty returns a log without a directory, for a partition that was never written. It can be read like any other log,

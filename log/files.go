@@ -10,8 +10,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // File names in a partition's directory. Segment files are named as in Kafka: the segment's base offset in 20 digits,

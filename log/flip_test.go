@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // flipWindow is the number of bytes at the end of a file that are damaged, one at a time.

@@ -50,8 +50,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // Options holds the parameters of Open other than the topic's settings.

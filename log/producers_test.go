@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 	"github.com/oncelog/oncelog/protocol/record"
-	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // formatText is the content of the format file, as older releases wrote it. A directory with any other text is

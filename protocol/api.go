@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/budget"
+	"github.com/oncelog/oncelog/internal/budget"
 )
 
 // An API is one row of a Table: an API key, the versions that are served, and the handler. It is created by On or OnReply.

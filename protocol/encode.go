@@ -3,8 +3,6 @@ package protocol
 import (
 	"errors"
 	"fmt"
-	"strings"
-	"unicode/utf8"
 )
 
 // ErrTooLong indicates that a field of a message is too long for its length prefix.
@@ -28,24 +26,3 @@ func Encode(dst []byte, message interface{ AppendTo([]byte) []byte }) ([]byte, e
 // maxMessage limits the bytes of an error's text that a response includes. Error texts quote client input, and a
 // protocol string has at most 32,767 bytes.
 const maxMessage = 4096
-
-// Count formats n with the singular or plural of noun: "1 record", "3 records".
-func Count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
-// Shorten returns text unchanged if it has at most limit bytes. Otherwise it returns the start of text, followed by
-// "..." and the full size in bytes.
-func Shorten(text string, limit int) string {
-	if len(text) <= limit {
-		return text
-	}
-	end := limit
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return fmt.Sprintf("%s... (%d bytes)", strings.TrimSpace(text[:end]), len(text))
-}

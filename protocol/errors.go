@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // ErrClose indicates that the connection must be closed without a response. Every error of Serve and ReadFrame, except
@@ -48,7 +50,7 @@ func Message(err error) *string {
 	case isContextError(err):
 		text = kerr.RequestTimedOut.Description
 	}
-	text = Shorten(text, maxMessage)
+	text = phrase.Shorten(text, maxMessage)
 	return &text
 }
 

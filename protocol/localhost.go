@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 
-	"github.com/oncelog/oncelog/protocol/oserr"
+	"github.com/oncelog/oncelog/internal/oserr"
 )
 
 // Listen opens a TCP listener on address with a function such as net.Listen. If the host is localhost, it listens on
@@ -29,17 +28,6 @@ func Listen(listen func(network, address string) (net.Listener, error), address 
 		}
 	}
 	return nil, fmt.Errorf("listen on %s: found no port that is free at both 127.0.0.1 and ::1", address)
-}
-
-// IsLocal reports whether the Host of an HTTP request is an IP address, localhost or a subdomain of localhost. A name
-// that an attacker's DNS server points at this machine is none of these (DNS rebinding).
-func IsLocal(hostPort string) bool {
-	host, _, err := net.SplitHostPort(hostPort)
-	if err != nil {
-		host = hostPort
-	}
-	host = strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
-	return host == "localhost" || strings.HasSuffix(host, ".localhost") || net.ParseIP(host) != nil
 }
 
 // errPortTaken indicates that the port bound on the first loopback address is in use on the second.

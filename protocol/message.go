@@ -114,3 +114,6 @@ func Decode(m Body, body []byte) error {
 	}
 	return nil
 }
+
+// IsFetch reports whether requests with this API key wait for records.
+func IsFetch(key int16) bool { return kmsg.Key(key) == kmsg.Fetch || kmsg.Key(key) == kmsg.ShareFetch }

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/lease"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/lease"
 )
 
 // A Conn holds the broker's state for one client connection. The exported fields are set before the first request and

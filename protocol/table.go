@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/budget"
+	"github.com/oncelog/oncelog/internal/budget"
 )
 
 // A Table is the set of APIs that one kind of listener serves. The ApiVersions response, the dispatcher, docs/reference/apis.md

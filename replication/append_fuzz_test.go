@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/testseed"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/protocol/lease"
+	"github.com/oncelog/oncelog/internal/lease"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/log"
-	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A group is this node's part in the replication of a partition, on an open log. It runs a Raft instance, or as the only

@@ -7,9 +7,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oncelog/oncelog/internal/lease"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/lease"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 

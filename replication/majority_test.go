@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/protocol/testseed"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 

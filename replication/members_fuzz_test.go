@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/testseed"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 )
 
 // The members fuzzer moves one partition across five nodes, as the controller would, while links fail, disks are slow, nodes die, and

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/oncelog/oncelog/internal/lease"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/lease"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

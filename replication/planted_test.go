@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/brokertest/planted"
+	"github.com/oncelog/oncelog/internal/testing/planted"
 )
 
 var countedBug = flag.String("bug", "", "the bug of TestHowOftenABugIsFound")

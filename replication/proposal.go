@@ -3,9 +3,9 @@ package replication
 import (
 	"time"
 
+	"github.com/oncelog/oncelog/internal/lease"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/lease"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oncelog/oncelog/internal/lease"
 	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/log"
-	"github.com/oncelog/oncelog/protocol/lease"
 )
 
 // maxSendBytes returns the limit for the record bytes of one append request. Raft bounds the number of

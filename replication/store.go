@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/log"
-	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A command is one entry that the leader proposes, with the term and the ticket under which it was checked. Raft may

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 

@@ -40,10 +40,10 @@ var oldDelete bool
 
 func init() { oldDelete = true }
 END
-printf '{"Replace": {"%s": "%s"}}\n' "$PWD/protocol/procgroup/wine.go" "$work/delete.go.txt" >"$work/overlay.json"
+printf '{"Replace": {"%s": "%s"}}\n' "$PWD/internal/procgroup/wine.go" "$work/delete.go.txt" >"$work/overlay.json"
 
 export GOOS=windows GOARCH=amd64 CGO_ENABLED=0
 flags=(-trimpath -overlay "$work/overlay.json" '-ldflags=-s -w -checklinkname=0')
 "${GO:-go}" build "${flags[@]}" -buildvcs=false -o "$work/oncelog.exe" ./cmd/oncelog
 ONCELOG_PROGRAM=Z:$work/oncelog.exe "${GO:-go}" test "${flags[@]}" -exec wine -vet=off -count=1 -p 1 -timeout 10m "$@" \
-  ./protocol/procgroup ./protocol/oserr ./cmd/oncelog/e2e/platformtest
+  ./internal/procgroup ./internal/oserr ./cmd/oncelog/e2e/platformtest

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/replication/shard"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/inject"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/iomutex"
 )
 
 // brokers implements proxy.Inside for a single broker or a cluster. Rules act in the proxy's goroutines, so they use

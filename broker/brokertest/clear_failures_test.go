@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // clear begins the next test with a clear.
@@ -129,9 +129,9 @@ func TestWhyNamesAClear(t *testing.T) {
 	onSharedBroker(t, "a cleared record", func(s *sharedBroker) {
 		s.must(s.write(s.client()))
 		s.clear()
-		question, err := why.ParseQuestion("orders:0@0")
+		question, err := explain.ParseQuestion("orders:0@0")
 		s.must(err)
-		answer := why.Ask(s.t.Context(), s.client(), s.Events().Kept(), []why.Question{question})[0]
+		answer := explain.Ask(s.t.Context(), s.client(), s.Events().Kept(), []explain.Question{question})[0]
 		if !strings.HasPrefix(answer.Text, "No longer stored: a clear deleted offset 0 of orders-0 at ") {
 			s.t.Errorf("got %+v", answer)
 		}
@@ -144,9 +144,9 @@ func TestTheListOfProblemsBeginsAtAClear(t *testing.T) {
 		if err == nil {
 			s.t.Fatal("the broker has accepted an invalid name")
 		}
-		query := why.Query{Events: func(context.Context) ([]event.Event, []string, error) { return s.Events().Kept(), nil, nil }}
+		query := explain.Query{Events: func(context.Context) ([]event.Event, []string, error) { return s.Events().Kept(), nil, nil }}
 		for _, want := range []int{1, 0} {
-			if found, _, err := why.Problems(s.t.Context(), s.client(), query, 10); len(found) != want || err != nil {
+			if found, _, err := explain.Problems(s.t.Context(), s.client(), query, 10); len(found) != want || err != nil {
 				s.t.Errorf("got %v, %v; want %d problems", found, err, want)
 			}
 			s.clear()

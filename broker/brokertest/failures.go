@@ -10,9 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/account"
-	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // Explain logs what oncelog why has found from now until the test t ends, if t fails. Start and Fault do that already, so only
@@ -32,7 +31,7 @@ func (c *Cluster) Explain(t testing.TB) {
 type failures struct {
 	running func() *Server // returns a broker to query, or nil
 	strict  atomic.Bool    // a broker has started in the strict mode
-	named   account.Named  // what the tests have waited for
+	named   explain.Named  // what the tests have waited for
 
 	mu      sync.Mutex              // guards the fields below, and the flags of the watched tests
 	owner   testing.TB              // the test that has started the broker; nil if there is none, or once its failure is explained

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // A sharedBroker is used by an earlier test, and then by one that fails.
@@ -96,7 +96,7 @@ func (s *sharedBroker) expect(want string) {
 }
 
 func (s *sharedBroker) warnings() (causes string) {
-	warning := why.Warnings()
+	warning := explain.Warnings()
 	for _, e := range s.Events().Kept() {
 		cause, _ := warning(&e)
 		causes += cause

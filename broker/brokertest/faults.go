@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/internal/strictmode/unready"
 	"github.com/oncelog/oncelog/protocol/memnet"
+	"github.com/oncelog/oncelog/testkit/await"
 )
 
 // faultTime bounds how long it may take to start or to end a fault.

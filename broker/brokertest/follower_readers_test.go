@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // logread.Records and logread.Batches fail with NOT_LEADER_OR_FOLLOWER at a former leader, and succeed once it leads

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/inject"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/iomutex"
 )
 
 // restartTime bounds how long the end of a kill waits for its broker, which the test may have cut off. It is below faultTime.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // A reassignment does not delete a replica while the follower that is to remain is down. The partition accepts records

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/testkit/await"
 )
 
 // unreadTime bounds the check for unread records at the end of a test.

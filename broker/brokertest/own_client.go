@@ -14,10 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/internal/ownclient"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/connfail"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -117,7 +118,7 @@ func (s *Server) clientEvents() []event.Event {
 func (s *Server) ownRefusal(since time.Time) string {
 	for _, e := range slices.Backward(s.Events().Kept()) {
 		if s.faults.logins.isRefusal(e) && !time.Unix(0, e.At).Before(since) {
-			return protocol.Printable(e.Reason)
+			return phrase.Printable(e.Reason)
 		}
 	}
 	return ""

@@ -18,10 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/protocol/record"
-	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
 // permissionsFrom is the address of a fresh Apache Kafka with an authorizer. tools/kafka/permissions.sh starts it.

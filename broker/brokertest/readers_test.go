@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // deleteRecords deletes the test partition's records before the offset below; -1 deletes all.

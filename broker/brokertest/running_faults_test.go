@@ -11,8 +11,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/broker/internal/history"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
+	"github.com/oncelog/oncelog/testkit/history"
 )
 
 // polled returns the number of records that a consumer gets within a virtual time.

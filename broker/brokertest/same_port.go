@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/oserr"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/freeport"
-	"github.com/oncelog/oncelog/protocol/oserr"
 )
 
 // A dataDir identifies a single broker across restarts.

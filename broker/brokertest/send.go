@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/fixture"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // A Record is a record for [Server.SendRecords]. A record without Value and ValueJSON is a tombstone.

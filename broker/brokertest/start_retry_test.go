@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // cutAllLinks leaves each of three brokers without a majority.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
-	"github.com/oncelog/oncelog/broker/internal/explain"
 	"github.com/oncelog/oncelog/internal/strictmode"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // tools/kafka/races checks that the mode shows each of its behaviors. These tests cover its limits, and oncelog's own helpers.

@@ -144,7 +144,7 @@ func (t *tap) addPending(frame []byte) {
 	// The broker responds to one kind of bad header, that of a newer ApiVersions, whose correlation id is parsed nevertheless.
 	request, _, _ := protocol.ParseRequest(frame[4:])
 	one := decision.Pending{Request: request}
-	if decision.IsFetch(request.Key) && len(frame) < maxHead {
+	if protocol.IsFetch(request.Key) && len(frame) < maxHead {
 		one.Frame = bytes.Clone(frame)
 	}
 	t.mu.Lock()
@@ -162,7 +162,7 @@ func (t *tap) removePending() {
 func (t *tap) awaitsRecords() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.pending) > 0 && decision.IsFetch(t.pending[0].Key)
+	return len(t.pending) > 0 && protocol.IsFetch(t.pending[0].Key)
 }
 
 func (t *tap) diverted() net.Conn {

@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/fixture"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // This file contains waits that replace sleeps in tests. Each method returns as soon as its condition holds. When ctx

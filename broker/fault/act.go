@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/spelling"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
 // An Act is the action of a rule, named by the rule's first word.

@@ -5,8 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/internal/decision"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // Decide counts e in all fault rules that match it, and returns the fault to inject for the first rule that acts on it,
@@ -77,7 +78,7 @@ func (r *Rule) skipsIdle(e *Event, changes commits.Changes) bool {
 // lacksPartitions reports whether the rule has an error for partitions, and e is a fetch that names none.
 func (r *Rule) lacksPartitions(e *Event) bool {
 	isForPartitions := decision.IsPartitionError(kmsg.Fetch.Int16(), r.Code) && !decision.IsSessionError(e.Key, r.Code)
-	return r.Act == Error && decision.IsFetch(e.Key) && isForPartitions && len(e.requested()) == 0
+	return r.Act == Error && protocol.IsFetch(e.Key) && isForPartitions && len(e.requested()) == 0
 }
 
 // isSpentFor reports whether the rule has acted as often as times= allows on the requests that it counts together with e.

@@ -11,8 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/internal/decision"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -107,7 +108,7 @@ func (m *misses) see(r *Rule, e *Event) {
 	}
 	anywhere := r.Match
 	anywhere.Topic, anywhere.Partition = "", nil
-	m.idleFetch = m.idleFetch || decision.IsFetch(e.Key) && len(e.Parts) == 0 && anywhere.Matches(e)
+	m.idleFetch = m.idleFetch || protocol.IsFetch(e.Key) && len(e.Parts) == 0 && anywhere.Matches(e)
 }
 
 func (m *misses) add(key string, values []string) {

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // Limits on rules.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/internal/budget"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/budget"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -202,7 +203,7 @@ func (v *view) notFound(id, kind string) error {
 	if v.find(id) != nil {
 		why = "Group %s is not a " + kind + " group."
 	}
-	return fmt.Errorf(why+": %w", protocol.Shorten(id, math.MaxInt8), kerr.GroupIDNotFound)
+	return fmt.Errorf(why+": %w", phrase.Shorten(id, math.MaxInt8), kerr.GroupIDNotFound)
 }
 
 // viewGroup calls fn with the group of the given id and kind (consumerType or shareType), while the state of its

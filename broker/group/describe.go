@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/budget"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/budget"
 )
 
 // classicType is the type of classic groups, on the wire.
@@ -52,7 +53,7 @@ func (c *Coordinator) describe(ctx context.Context, id string, version int16) km
 				if v.consumers[id] != nil {
 					why = "Group %s is not a classic group."
 				}
-				result.ErrorMessage = new(protocol.Shorten(fmt.Sprintf(why, id), math.MaxInt16-64))
+				result.ErrorMessage = new(phrase.Shorten(fmt.Sprintf(why, id), math.MaxInt16-64))
 			}
 		})
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/internal/fetching"
 )
 
 // defaultHeartbeatInterval is the clients' default for heartbeat.interval.ms.

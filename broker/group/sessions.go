@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
-	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/internal/fetching"
 )
 
 // This file reports the deadlines of members, for the diagnosis of a group that waits for one of them.

@@ -321,7 +321,7 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 
 // listsResults reports whether the responses of an API key can have partitions that the request does not name.
 func listsResults(key int16) bool {
-	return decision.IsFetch(key) || kmsg.Key(key) == kmsg.OffsetFetch || kmsg.Key(key) == kmsg.Metadata
+	return protocol.IsFetch(key) || kmsg.Key(key) == kmsg.OffsetFetch || kmsg.Key(key) == kmsg.Metadata
 }
 
 // endSession responds to a fetch as if its session were out of step. The client then names all its partitions in its next fetch,

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/internal/decision"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -105,7 +105,7 @@ func (e *exchange) contentOf(hit *fault.Hit) commits.Content {
 
 // needsRecords reports whether hit is pointless unless its request is a fetch that has records. A client gets an error either way.
 func needsRecords(hit *fault.Hit) bool {
-	rule, onlyFetches := &hit.Rule, decision.IsFetch(hit.Event.Key) && !hit.Event.Acknowledges
+	rule, onlyFetches := &hit.Rule, protocol.IsFetch(hit.Event.Key) && !hit.Event.Acknowledges
 	canBeUsedUp := len(rule.Match.APIs) > 0 && rule.Times > 0 && rule.Act != fault.Close
 	return onlyFetches && !rule.Act.Apart() && rule.Act != fault.Error && (rule.Match.Topic != "" || canBeUsedUp)
 }

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/httpaccess"
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/freeport"
-	"github.com/oncelog/oncelog/protocol/httpaccess"
-	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // A Control serves a proxy's Handler at its own address. Without a token it listens only on loopback, and rejects

@@ -10,7 +10,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/wire"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -26,7 +27,7 @@ type keptFetch struct {
 
 // keepFetch keeps the request of e for a later rule, if it is a fetch, and head has all its size bytes.
 func (s *session) keepFetch(e *exchange, head []byte, size int) {
-	if decision.IsFetch(e.request.Key) && len(head) == size {
+	if protocol.IsFetch(e.request.Key) && len(head) == size {
 		s.fetch.Store(&keptFetch{e, append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+size), uint32(size)), head...)})
 	}
 }
@@ -52,7 +53,7 @@ func (s *session) resume(pending []decision.Pending) {
 
 // needsReview reports whether rules are concerned with the partitions in the response to e.
 func (s *session) needsReview(e *exchange) bool {
-	concernsRule := decision.IsFetch(e.request.Key) && (e.hit != nil || s.p.faults.Wants(e.request.Key))
+	concernsRule := protocol.IsFetch(e.request.Key) && (e.hit != nil || s.p.faults.Wants(e.request.Key))
 	return len(e.rejections) > 0 || concernsRule || s.p.tracksPositions(e.request)
 }
 
@@ -68,7 +69,7 @@ func (s *session) review(e *exchange, frame []byte) (_ []byte, first *fault.Hit,
 			return "the broker failed the whole Fetch with " + wire.CodeName(fetch.ErrorCode)
 		})
 	}
-	if decision.IsFetch(e.request.Key) {
+	if protocol.IsFetch(e.request.Key) {
 		first = s.decideDelivery(e, response)
 	}
 	if len(e.rejections) > 0 {

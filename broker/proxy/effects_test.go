@@ -13,7 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/internal/commits"
 )
 
 // Handler returns the control API, with which programs add rules, wait for their hits and watch the traffic:

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/wire"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 

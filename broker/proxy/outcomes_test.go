@@ -14,9 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/conformance/wire"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
+	"github.com/oncelog/oncelog/internal/wire"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -164,7 +163,7 @@ var meanings = []struct {
 	}},
 	{"error", `nothing was done: .*`, false, func(o *observation, _ []string) bool { return o.passed(1) }},
 	{"error", noHit, false, func(o *observation, _ []string) bool { // the error waits for a fetch that names a partition
-		return o.passed(1) && o.got != nil && decision.IsFetch(o.got.Key())
+		return o.passed(1) && o.got != nil && protocol.IsFetch(o.got.Key())
 	}},
 	{"lose-response duplicate delay close error", `the connection ended first`, false,
 		func(o *observation, _ []string) bool { return o.requests == 1 && len(o.responses) == 0 && o.got == nil }},

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/logfetch"
+	"github.com/oncelog/oncelog/protocol/logfetch"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

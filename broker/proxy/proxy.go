@@ -17,14 +17,14 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
 	"github.com/oncelog/oncelog/broker/internal/decision"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/memory"
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/freeport"
-	"github.com/oncelog/oncelog/protocol/pages"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // Config configures a Proxy.

@@ -8,9 +8,8 @@ import (
 	"io"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/internal/commits"
-	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/wire"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -54,7 +53,7 @@ func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) 
 	hit := e.takeHit()
 	hit.Delivered = event.Dropped
 	if hit.Rule.Then == "hang" {
-		hit.Action = cmp.Or(hit.Action, decision.Hang)
+		hit.Action = cmp.Or(hit.Action, event.Hang)
 	}
 	if e.silent && hit.Act == fault.LoseAnswer {
 		hit.Miss(outcome + ": a request with acks=0 gets no response that could be lost")

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/certname"
-	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/connfail"
 )
 
 // serveClient proxies the accepted connection c to up, the broker id. It reports a mistake with TLS, which the broker cannot see.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/internal/schema"
 )
 
 // A config holds the settings of a subject, a context or the whole registry. A nil field is not set. Source: ConfigValue.

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // An eventBroker is a Broker that can record events, as *broker.Broker does.

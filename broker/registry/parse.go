@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/internal/schema"
 )
 
 // lenient is the value for the parameter isNew that tolerates the mistakes of stored schemas.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/internal/schema"
 )
 
 // isDescriptor reports whether a text is a Protobuf file in base64.

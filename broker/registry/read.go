@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/internal/schema"
 )
 
 // apiVersion is the version of Confluent's registry whose API this is.

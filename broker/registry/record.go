@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/internal/schema"
 )
 
 // The records of _schemas are JSON. Their keys must be the same bytes as those of Confluent's registry, or compaction

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/internal/schema"
 )
 
 // maxStored limits a schema in bytes, as the producer of Confluent's registry does (max.request.size).

@@ -27,7 +27,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/registry/store"
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/iomutex"
 )
 
 // A Broker is the interface through which a registry uses a broker.

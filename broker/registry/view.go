@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/internal/schema"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/deadletter"
+	"github.com/oncelog/oncelog/broker/share/deadletter"
 	"github.com/oncelog/oncelog/broker/share/delivery"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/replication"
 )
 

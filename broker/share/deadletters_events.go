@@ -1,7 +1,7 @@
 package share
 
 import (
-	"github.com/oncelog/oncelog/broker/internal/deadletter"
+	"github.com/oncelog/oncelog/broker/share/deadletter"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol/event"
 )

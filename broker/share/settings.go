@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // Settings are the share group settings that the leader of a partition uses.

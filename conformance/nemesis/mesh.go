@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/freeport"
 )
 
 // A Mesh is a TCP proxy for each ordered pair of nodes. If nodes are configured with the proxies' addresses instead of

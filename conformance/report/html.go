@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/conformance"
-	"github.com/oncelog/oncelog/conformance/page"
+	"github.com/oncelog/oncelog/internal/page"
 )
 
 //go:embed page.css

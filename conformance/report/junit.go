@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/conformance"
-	"github.com/oncelog/oncelog/conformance/junit"
+	"github.com/oncelog/oncelog/internal/junit"
 )
 
 // JUnit writes a report as JUnit XML, with a suite for each area and a test for each case. A case whose difference is

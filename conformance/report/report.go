@@ -17,7 +17,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/conformance"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // ErrNotAReport indicates that a file does not contain a report of a known schema version.

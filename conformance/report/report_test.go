@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/conformance"
-	"github.com/oncelog/oncelog/conformance/junit"
+	"github.com/oncelog/oncelog/internal/junit"
 )
 
 // hostile is text that a broker could send to break a report's markup.

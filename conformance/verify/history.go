@@ -19,7 +19,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // A Kind is the type of an event.

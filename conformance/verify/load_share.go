@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/conformance/sharegroup"
 	"github.com/oncelog/oncelog/internal/checkers"
+	"github.com/oncelog/oncelog/internal/sharegroup"
 )
 
 // sharers is the number of workers in the share group.

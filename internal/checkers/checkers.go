@@ -5,7 +5,7 @@ package checkers
 import (
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // The client ids. Suite and Verify also stand for their commands.

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // A Library is the name of a library or framework. It is empty if that is not known.

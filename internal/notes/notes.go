@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // Header is the name of the header. Each note has its own.
@@ -16,6 +16,6 @@ const Header = "Oncelog-Note"
 // Add adds a note to h. It shortens the text, and escapes its non-ASCII and control characters.
 func Add(h http.Header, text string) {
 	const longest = 1000
-	quoted := strconv.QuoteToASCII(protocol.Shorten(text, longest))
+	quoted := strconv.QuoteToASCII(phrase.Shorten(text, longest))
 	h.Add(Header, strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(quoted[1:len(quoted)-1]))
 }

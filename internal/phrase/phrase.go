@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol/spelling"
+	"github.com/oncelog/oncelog/internal/spelling"
 )
 
 // FirstOf joins at most limit names with commas, and counts the others: "a, b and 3 more".

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 const (

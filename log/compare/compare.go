@@ -14,9 +14,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // A Replica is a named log to compare.

@@ -266,3 +266,10 @@ func Of(kind Kind) Event {
 		DeadLetterPartition: -1, DeadLetterOffset: -1,
 	}
 }
+
+// ReconnectTime is how long a broker waits for a client to return before it reports a missing retry. Some clients close their
+// first connection as soon as they have the brokers' addresses.
+const ReconnectTime = 500 * time.Millisecond
+
+// Hang is the Action of a Fault event after which the client's connection stays open without responses.
+const Hang = "hang"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")

@@ -8,8 +8,8 @@ import (
 	"net"
 	"sync"
 
+	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A kind is the type of a frame.

@@ -20,5 +20,5 @@ export default [
   { files: ['**/site/worker.js'], languageOptions: { globals: { ...globals.worker, Go: 'readonly' } } },
   { files: ['**/headless.mjs'], languageOptions: { globals: globals.nodeBuiltin } },
   { files: ['**/records/text.js'], rules: { 'no-control-regex': 'off' } }, // it makes control characters visible
-  { files: withLongLines.map(name => `broker/console/page/${name}`), rules: { 'max-len': 'off' } },
+  { files: withLongLines.map(name => `testkit/console/page/${name}`), rules: { 'max-len': 'off' } },
 ]

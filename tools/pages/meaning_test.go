@@ -155,7 +155,7 @@ func TestThePageParsesAsTheCommandsDo(t *testing.T) {
 	for file, mismatches := range map[string]string{
 		"cmd/oncelog/internal/times/testdata/times.json": `import('./records/text.js').then(({ parseTime }) => table.cases
 			.filter(c => parseTime(c.text, Date.parse(table.now)) !== (c.first ? Date.parse(c.first) + c.span_ms - 1 : null)).map(c => c.text))`,
-		"broker/internal/explain/testdata/record-names.json": `import('./records/address.js')
+		"testkit/explain/testdata/record-names.json": `import('./records/address.js')
 			.then(({ parseRecord, recordName }) => Object.keys(table)
 			.filter(name => (parseRecord(name) ? recordName(parseRecord(name)) : '') !== table[name]))`,
 	} {

@@ -62,7 +62,7 @@ type headlessPage struct {
 func consoleModules(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	err := os.CopyFS(dir, os.DirFS(filepath.Join(root(t), "broker", "console", "page")))
+	err := os.CopyFS(dir, os.DirFS(filepath.Join(root(t), "testkit", "console", "page")))
 	for name, text := range map[string]string{
 		"package.json": `{"type": "module"}`,
 		"names.js":     `export const apis = {}, errors = {}`, // the server generates it, for the drawings

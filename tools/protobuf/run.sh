@@ -11,5 +11,5 @@ if [ "$(cat "$cache/installed" 2>/dev/null)" != "$packages" ]; then
   "$cache/bin/pip" install --quiet --disable-pip-version-check $packages
   echo "$packages" >"$cache/installed"
 fi
-go build -o "$cache/convert" ./broker/registry/schema/protobuf/internal/convert
+go build -o "$cache/convert" ./internal/schema/protobuf/internal/convert
 PYTHONDONTWRITEBYTECODE=1 exec "$cache/bin/python" tools/protobuf/compare.py "$cache/convert" "$@"

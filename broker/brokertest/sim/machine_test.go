@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // dataDirectory is where a broker of brokertest keeps its partitions.

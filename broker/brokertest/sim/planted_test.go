@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/brokertest/planted"
+	"github.com/oncelog/oncelog/internal/testing/planted"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 

@@ -23,8 +23,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest/internal/intercept"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/internal/clientstyle"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 const (

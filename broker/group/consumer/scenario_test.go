@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/scenario"
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 )
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -65,7 +66,7 @@ func (p *Permissions) refuse(op acl.Operation, of acl.ResourceType, name string)
 // Missing logs that the client lacks a permission, as Kafka's authorizer does, and returns the corresponding error.
 func (p *Permissions) Missing(op acl.Operation, of acl.ResourceType, name string) *Denial {
 	p.authorizer.denials.note(p.who.Principal, "principal", p.who.Principal, "host", p.who.Host,
-		"operation", op.String(), "resource", of.String()+":"+protocol.Shorten(name, kafkaerr.MaxShownName),
+		"operation", op.String(), "resource", of.String()+":"+phrase.Shorten(name, kafkaerr.MaxShownName),
 		"request", kmsg.NameForKey(p.request.Key))
 	return &Denial{
 		code: authorizationErrors[of], principal: p.who.Principal, op: op, of: of, name: name, denied: p.rules.Denied(p.who, op, of, name),

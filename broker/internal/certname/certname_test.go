@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // issue returns a certificate for hosts, and a pool with its new authority.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/commits"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -57,11 +57,8 @@ func Detach(from holder) *State {
 	return s
 }
 
-// IsFetch reports whether requests with this API key wait for records.
-func IsFetch(key int16) bool { return kmsg.Key(key) == kmsg.Fetch || kmsg.Key(key) == kmsg.ShareFetch }
-
 // CanBeIdle reports whether a rule with idle=no may skip requests with this API key.
-func CanBeIdle(key int16) bool { return IsFetch(key) || kmsg.Key(key) == kmsg.OffsetCommit }
+func CanBeIdle(key int16) bool { return protocol.IsFetch(key) || kmsg.Key(key) == kmsg.OffsetCommit }
 
 // Spares reports whether a rule ignores the requests of client, because they belong to oncelog's own waits and explanations.
 // named is the rule's value of client=.
@@ -140,6 +137,3 @@ type Resumed interface {
 	// Pending returns the requests whose responses the proxy will get first, in their order.
 	Pending() []Pending
 }
-
-// Hang is the Action of a Fault event after which the client's connection stays open without responses.
-const Hang = "hang"

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/connfail"
 )
 
 const (

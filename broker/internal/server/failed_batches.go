@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -59,7 +60,7 @@ const maxReason = 160
 // NewFailure returns the failure of the batch with the given first sequence number.
 func NewFailure(sequence int32, err error, realCode int16) Failure {
 	outcome := protocol.OutcomeOf(err)
-	return Failure{sequence, outcome.Code, realCode, strings.Clone(protocol.Shorten(outcome.Reason, maxReason))}
+	return Failure{sequence, outcome.Code, realCode, strings.Clone(phrase.Shorten(outcome.Reason, maxReason))}
 }
 
 // IsOutage reports whether the cause was the state of the cluster, and not the batch itself.

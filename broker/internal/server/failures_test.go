@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/testutil"
+	"github.com/oncelog/oncelog/protocol/connfail"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // ErrNoCredentials is the error for an HTTP request without a password or a token, if the listener requires a login.

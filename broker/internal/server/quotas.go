@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/broker/internal/quota"
 	"github.com/oncelog/oncelog/broker/internal/settings"
-	"github.com/oncelog/oncelog/broker/quota"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
-	"github.com/oncelog/oncelog/protocol/sleep"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 

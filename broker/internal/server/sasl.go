@@ -11,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/protocol/connfail"
 )
 
 // A login holds the SASL state of one connection, from the choice of a mechanism to the end of the session. Only the
@@ -100,7 +101,7 @@ func (l *login) fail(code *kerr.Error, err error) {
 		l.failed.Kind = connfail.NoTokenKeys
 	}
 	if l.exchange != nil {
-		l.failed.User = protocol.Shorten(l.exchange.User(), kafkaerr.MaxShownName)
+		l.failed.User = phrase.Shorten(l.exchange.User(), kafkaerr.MaxShownName)
 	}
 }
 
@@ -110,7 +111,7 @@ func (l *login) fail(code *kerr.Error, err error) {
 func (l *login) Begin(mechanism string, version int16) error {
 	exchange, ok := l.endpoint.beginExchange(mechanism)
 	if !ok {
-		l.mechanism = protocol.Shorten(mechanism, kafkaerr.MaxShownName)
+		l.mechanism = phrase.Shorten(mechanism, kafkaerr.MaxShownName)
 		err := kafkaerr.New(kerr.UnsupportedSaslMechanism, "Unsupported SASL mechanism %s", l.mechanism)
 		l.fail(kerr.UnsupportedSaslMechanism, err)
 		return err

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // Package brokertest must log in to a listener whose users may all be in an identity provider, or may not exist yet. To enable

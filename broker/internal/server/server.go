@@ -13,14 +13,14 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/hostport"
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/internal/memory"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/budget"
+	"github.com/oncelog/oncelog/protocol/connfail"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // A Config configures a Server. Table, Settings, Logger and Gate are required.

@@ -8,9 +8,9 @@ import (
 	"net"
 	"os"
 
-	"github.com/oncelog/oncelog/broker/internal/connfail"
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/connfail"
 )
 
 // secure wraps an accepted connection in a TLS server if the listener uses TLS, and otherwise returns c.

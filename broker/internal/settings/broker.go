@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/budget"
+	"github.com/oncelog/oncelog/internal/budget"
 )
 
 // Broker holds the broker's effective settings in parsed form. A negative duration or size means "no limit".

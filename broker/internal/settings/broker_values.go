@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
-	"github.com/oncelog/oncelog/broker/quota"
+	"github.com/oncelog/oncelog/broker/internal/quota"
+	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // Short names for the DescribeConfigs entry of one setting, and for one possible source of its value.
@@ -159,7 +159,7 @@ func DescribeAllBrokers(s *Broker) []Entry {
 // response, which an earlier release could store.
 func source(name, value string, from kmsg.ConfigSource) configSynonym {
 	s := kmsg.NewDescribeConfigsResponseResourceConfigConfigSynonym()
-	value = protocol.Shorten(value, math.MaxInt16-64)
+	value = phrase.Shorten(value, math.MaxInt16-64)
 	s.Name, s.Value, s.Source = name, &value, from
 	return s
 }

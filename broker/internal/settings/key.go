@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A key defines one setting. Parsing, validation, defaults and DescribeConfigs all derive from it. S is the struct that
@@ -141,7 +141,7 @@ func (k *key[S]) invalid(value string, reason error) error {
 		shown = "[" + strings.Join(auth.SplitList(value), ", ") + "]"
 	}
 	return kafkaerr.New(kerr.InvalidConfig, "Invalid value %s for configuration %s: %v",
-		protocol.Shorten(strings.TrimSpace(shown), maxShown), k.name, reason)
+		phrase.Shorten(strings.TrimSpace(shown), maxShown), k.name, reason)
 }
 
 // normalize returns value in the canonical form in which Kafka reports it: "TRUE" becomes "true", "007" becomes "7",

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 

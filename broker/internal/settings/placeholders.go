@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/lazy"
+	"github.com/oncelog/oncelog/internal/textfile"
 	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/lazy"
-	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
 // placeholderForm matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY}. Source: ConfigTransformer. anyPlaceholder also

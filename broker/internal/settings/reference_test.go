@@ -30,7 +30,7 @@ func TestReferencePageOfSettings(t *testing.T) {
 // TestReferenceStatesTheTrueEffect checks that a setting's description says "Has no effect" exactly if no code uses the
 // setting's value.
 func TestReferenceStatesTheTrueEffect(t *testing.T) {
-	source := testutil.Source(t, "../../auth") + testutil.Source(t, "../server") + testutil.Source(t, "../membership")
+	source := testutil.Source(t, "../../../internal/auth") + testutil.Source(t, "../server") + testutil.Source(t, "../membership")
 	for i := range brokerKeys.keys {
 		k := &brokerKeys.keys[i]
 		ofTopic := topicSettingOf(k.name)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // securityKeys are the settings for TLS and SASL. Package auth reads them, each with its

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol/spelling"
+	"github.com/oncelog/oncelog/internal/spelling"
 )
 
 // Warn logs the static settings that have no effect, or another one than their author probably expects.

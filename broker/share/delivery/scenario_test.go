@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/scenario"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 

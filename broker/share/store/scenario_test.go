@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/internal/testing/scenario"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
-	"github.com/oncelog/oncelog/protocol/scenario"
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/internal/sweep"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 func TestCommandsNameAnAdvertisedAddressThatDoesNotRespond(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // opened requests the printed URL of a console page and returns the URL without its token. It fails the test unless the

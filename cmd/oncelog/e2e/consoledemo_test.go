@@ -11,12 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // The console page lists all demos and marks those that it can run. A demo started from it reports its results and

@@ -12,7 +12,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/check"
 	"github.com/oncelog/oncelog/conformance/verify"
-	"github.com/oncelog/oncelog/protocol/testseed"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/schema"
 )
 
 // shopRecord returns an Avro record in the namespace shop, whose fields a, b and so on have the given types in JSON.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 const (
@@ -105,7 +105,7 @@ ssl.keystore.key=${strimzisecrets:kafka/broker-0:broker-0.key}
 func TestExamplesOfOthersStart(t *testing.T) {
 	folder := t.TempDir()
 	for _, name := range []string{"cafirst.jks", "trust.jks", "server.p12", "trust.p12"} {
-		content, err := os.ReadFile(filepath.Join("../../../broker/auth/testdata", name))
+		content, err := os.ReadFile(filepath.Join("../../../internal/auth/testdata", name))
 		if err != nil {
 			t.Fatal(err)
 		}

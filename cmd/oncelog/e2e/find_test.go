@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // A findEnd is the last event of a page of /api/find.

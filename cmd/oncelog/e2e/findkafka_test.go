@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 var findKafka = flag.String("find-kafka", "", "address of an empty Apache Kafka with which TestFindOnKafka compares oncelog")

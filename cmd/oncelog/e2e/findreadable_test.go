@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // startWithHeaders starts a broker with records that the Avro, Protobuf and JSON serializers of confluent-kafka 2.16.2 for

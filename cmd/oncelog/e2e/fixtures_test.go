@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/fixture"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // postFixture sends POST /api/reset with the fixture in body to the console page of p, and returns the status and the

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -96,7 +97,7 @@ func (w *floodWorld) dial() floodConn {
 func (w *floodWorld) lastLines() string {
 	said := w.errs.String()
 	if at := strings.Index(said, "fatal error"); at >= 0 {
-		return protocol.Shorten(said[at:], 200)
+		return phrase.Shorten(said[at:], 200)
 	}
 	return said[max(0, len(said)-1000):]
 }

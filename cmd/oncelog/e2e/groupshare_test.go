@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
-	"github.com/oncelog/oncelog/conformance/sharegroup"
-	"github.com/oncelog/oncelog/conformance/sharegroup/sharetest"
+	"github.com/oncelog/oncelog/internal/sharegroup"
+	"github.com/oncelog/oncelog/internal/sharegroup/sharetest"
 )
 
 // oncelog consume --share accepts exactly the records that it prints, and oncelog group describe, list, seek and delete

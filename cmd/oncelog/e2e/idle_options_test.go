@@ -22,7 +22,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 // An idleOption is a way to start or prepare oncelog dev that has no part in the failure of a test.

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/scripts"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/freeport"
 )
 
 // An imageShell runs command lines with the image's script under the names of Kafka's tools.

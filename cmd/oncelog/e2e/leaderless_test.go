@@ -13,11 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/internal/sharegroup"
 	"github.com/oncelog/oncelog/replication/shard"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // An illCluster has three brokers. Broker 1 has the only replica of a partition of orders, and of each coordinator's topic.

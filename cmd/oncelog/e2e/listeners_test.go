@@ -19,9 +19,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/internal/sweep"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 

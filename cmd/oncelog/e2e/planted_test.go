@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/brokertest/planted"
 	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/internal/testing/planted"
 )
 
 // plantedRules lists the bugs that clients of a single broker can observe, each with the conformance rules that must

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/freeport"
 )
 
 func TestProxyThatStartsBeforeItsBroker(t *testing.T) {

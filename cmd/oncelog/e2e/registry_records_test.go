@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // A withSchemas is a broker with a schema registry and a page.

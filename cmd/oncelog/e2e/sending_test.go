@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // TestProduceReadsWhatPeopleSave checks that produce stores the same two records from text or JSON input with

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // explained returns the history of a transactional id, decoded from the JSON output of txn explain.
-func explained(t *testing.T, p *process, id string) (s why.TransactionHistory) {
+func explained(t *testing.T, p *process, id string) (s explain.History) {
 	t.Helper()
 	code, out, errOut := execute(t, "", "txn", "explain", id, "-b", p.Bootstrap, "--console", strings.TrimPrefix(p.HTTP, "http://"), "-o", "json")
 	if code != cli.ExitOK {
@@ -55,7 +55,7 @@ func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 		}
 		s = explained(t, p, "pay")
 		// The markers are written concurrently with the rejection of InitProducerId, so either can come last.
-		steps := slices.DeleteFunc(slices.Clone(s.History), func(step why.TransactionStep) bool {
+		steps := slices.DeleteFunc(slices.Clone(s.History), func(step explain.Step) bool {
 			return strings.Contains(step.Text, "CONCURRENT_TRANSACTIONS")
 		})
 		if s.State != "CompleteAbort" || len(s.Held) != 0 || !strings.Contains(steps[len(steps)-1].Text, "every marker is written") {
@@ -79,7 +79,7 @@ func TestExpireIsATimeoutWhereFaultsAreTaken(t *testing.T) {
 		t.Fatalf("expire: exit %d, %s", code, errOut)
 	}
 	s := explained(t, p, "pay")
-	if !slices.ContainsFunc(s.History, func(s why.TransactionStep) bool { return s.What == "timeout" && s.Fences != "" }) {
+	if !slices.ContainsFunc(s.History, func(s explain.Step) bool { return s.What == "timeout" && s.Fences != "" }) {
 		t.Errorf("no timeout in %+v", s.History)
 	}
 }

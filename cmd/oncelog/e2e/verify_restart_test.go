@@ -17,7 +17,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/check"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/freeport"
 )
 
 // restartArgs returns the arguments of a short verify run that starts its own broker and runs the restart command in dir.

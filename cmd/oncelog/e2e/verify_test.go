@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/nemesis"
 	"github.com/oncelog/oncelog/conformance/verify"
-	"github.com/oncelog/oncelog/protocol/testseed"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 )
 
 // A run of verify chaos with all faults, as long as that of make chaos, violates no guarantee, and its history passes

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 // The process that holds a rule explains a failed test and a timeout, also while that rule keeps its only broker down.

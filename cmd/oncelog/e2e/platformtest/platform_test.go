@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 func TestProgram(t *testing.T) {

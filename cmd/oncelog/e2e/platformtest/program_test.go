@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // hangs is the time after which a command is killed. It is no bound on performance.

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // ClusterCommand returns the command "oncelog cluster".
@@ -61,8 +61,8 @@ type ClusterStatus struct {
 	// Silent lists the brokers that did not respond to this command, or returned an error. Their replicas count as not in sync.
 	Silent []int32 `json:"not_responding,omitempty"`
 	// WithoutMajority and TwoReplicas, which lists topics, are set only for a cluster of oncelog.
-	WithoutMajority []why.Stopped `json:"without_majority,omitempty"`
-	TwoReplicas     []string      `json:"two_replicas,omitempty"`
+	WithoutMajority []explain.Stopped `json:"without_majority,omitempty"`
+	TwoReplicas     []string          `json:"two_replicas,omitempty"`
 
 	replicas map[int32]int // number of replicas by broker
 }

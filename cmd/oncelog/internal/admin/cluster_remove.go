@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 func clusterRemove(a *cli.App) *cobra.Command {

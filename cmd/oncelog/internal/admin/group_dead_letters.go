@@ -11,7 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // addDeadLetters sets the share group's dead-letter topic, and any problem with it, in all rows. It is not an error if
@@ -52,6 +52,6 @@ func printDeadLetters(a *cli.App, rows []LagRow) {
 		if i == 0 {
 			fmt.Fprintln(a.Out)
 		}
-		fmt.Fprintln(a.Out, protocol.Printable(line)+".")
+		fmt.Fprintln(a.Out, phrase.Printable(line)+".")
 	}
 }

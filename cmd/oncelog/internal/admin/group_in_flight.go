@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // inFlight is the state of a share-group partition on its leader. Kafka's protocol has no request for this.
@@ -66,7 +66,7 @@ func addInFlight(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.Eve
 		failure = errors.Join(failure, copyInFlight(&states[i], rows))
 	}
 	if failure != nil && (len(f.Consoles) > 0 || ctx.Err() != nil) {
-		fmt.Fprintln(a.Err, "records in flight may be missing: "+protocol.PrintableLines(failure.Error()))
+		fmt.Fprintln(a.Err, "records in flight may be missing: "+phrase.PrintableLines(failure.Error()))
 	}
 	if len(states) > 0 {
 		reportUnknown(a, states, rows)

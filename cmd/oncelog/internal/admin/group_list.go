@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/leaders"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // A groupRow is one group as group list shows it.
@@ -52,7 +52,7 @@ no commits, and ? that its lag is not known.`,
 			}
 			lags := map[string]console.GroupOverview{}
 			if err := surveyGroups(ctx, a, lags); err != nil {
-				fmt.Fprintf(a.Err, "the lag is not known: %s\n", protocol.Printable(err.Error()))
+				fmt.Fprintf(a.Err, "the lag is not known: %s\n", phrase.Printable(err.Error()))
 			}
 			return printGroups(a, groups, lags)
 		})

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A seekRow is the offset that group seek committed for one partition.
@@ -77,9 +77,9 @@ func seek(ctx context.Context, a *cli.App, admin *kadm.Client, group string, tar
 		return refusedAs(err, cli.Failed(cli.ExitFailed, "seek %s: %w", group, err))
 	}
 	if notKnown != nil {
-		fmt.Fprintf(a.Err, "the old offsets are not known: %s\n", protocol.Printable(notKnown.Error()))
+		fmt.Fprintf(a.Err, "the old offsets are not known: %s\n", phrase.Printable(notKnown.Error()))
 	} else if len(before) == 0 {
-		fmt.Fprintf(a.Err, "group %s is new, or had no offsets; if its name is mistyped, use oncelog group delete\n", protocol.Printable(group))
+		fmt.Fprintf(a.Err, "group %s is new, or had no offsets; if its name is mistyped, use oncelog group delete\n", phrase.Printable(group))
 	}
 	found := cli.NewListing("GROUP", "TOPIC", "PARTITION", "COMMITTED")
 	for _, o := range target.Sorted() {

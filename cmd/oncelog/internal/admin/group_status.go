@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/explain"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // statusTime is the shortest timeout for the status of all groups.
@@ -34,5 +34,5 @@ func printDiagnoses(ctx context.Context, a *cli.App, consoles *cli.EventFlags, g
 	if err != nil {
 		collected.Events = nil // the diagnosis then uses ordinary requests, as with any other broker
 	}
-	printNotes(a, why.Groups(ctx, client, collected.Events, groups))
+	printNotes(a, explain.GroupLines(ctx, client, collected.Events, groups))
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/why"
-	"github.com/oncelog/oncelog/protocol/pages"
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // A partition of oncelog needs a majority of its replicas. Kafka has no such rule, so only oncelog gets these reports.
@@ -81,7 +81,7 @@ func (s *ClusterStatus) addMajorities(ctx context.Context, client *kgo.Client, m
 	meta.Brokers = slices.DeleteFunc(slices.Clone(meta.Brokers), func(b kadm.BrokerDetail) bool {
 		return slices.Contains(s.Silent, b.NodeID) && !inSync[b.NodeID]
 	})
-	s.WithoutMajority = why.WithoutMajority(ctx, client, meta)
+	s.WithoutMajority = explain.WithoutMajority(ctx, client, meta)
 }
 
 // majorityLines formats the results of addMajorities. Partitions that need the same brokers share a line.

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/shell"
+	"github.com/oncelog/oncelog/testkit/explain"
 	"github.com/oncelog/oncelog/txn"
 )
 
@@ -56,7 +56,7 @@ func abortHanging(ctx context.Context, a *cli.App, admin *kadm.Client, where str
 	}
 	var on kadm.TopicsSet
 	on.Add(topic, partition)
-	open, err := why.OpenTransactions(ctx, admin, on)
+	open, err := explain.OpenTransactions(ctx, admin, on)
 	if err != nil {
 		return err
 	}

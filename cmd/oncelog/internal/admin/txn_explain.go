@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 func txnExplain(a *cli.App) *cobra.Command {
@@ -46,7 +46,7 @@ output lists what it could not find out.`,
 
 // txnHistory collects the state of a transactional id from the brokers and its events from their consoles, and returns
 // the explained history.
-func txnHistory(ctx context.Context, client *kgo.Client, events *cli.EventFlags, id string) (*why.TransactionHistory, error) {
+func txnHistory(ctx context.Context, client *kgo.Client, events *cli.EventFlags, id string) (*explain.History, error) {
 	expiration, expirationErr := brokerDuration(ctx, kadm.NewClient(client), "transactional.id.expiration.ms")
 	read := func(ctx context.Context) (all []event.Event, missing []string, err error) {
 		collected, err := events.Read(ctx, client, url.Values{"txid": {id}})
@@ -55,7 +55,7 @@ func txnHistory(ctx context.Context, client *kgo.Client, events *cli.EventFlags,
 		}
 		return all, collected.Silent, err
 	}
-	history, err := why.Transaction(ctx, client, why.Query{TransactionalID: id, Events: read}, expiration)
+	history, err := explain.Transaction(ctx, client, explain.Query{TransactionalID: id, Events: read}, expiration)
 	if err == nil && expirationErr != nil {
 		history.Unknown = append(history.Unknown, expirationErr.Error())
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/shell"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // A hangingRow is a transaction that will not end by itself.
 type hangingRow struct {
-	why.OpenTransaction
+	explain.OpenTransaction
 	Why string `json:"why"`
 }
 
@@ -49,7 +49,7 @@ func findHanging(ctx context.Context, a *cli.App, admin *kadm.Client, args []str
 			return nil, fmt.Errorf("%w; set --max-transaction-timeout", err)
 		}
 	}
-	open, err := why.OpenTransactions(ctx, admin, on)
+	open, err := explain.OpenTransactions(ctx, admin, on)
 	if err != nil && !cli.IsTransient(err) {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func findHanging(ctx context.Context, a *cli.App, admin *kadm.Client, args []str
 	return unlessEmpty(open, err, func() error { return printHanging(a, open, longest) }), err
 }
 
-func printHanging(a *cli.App, open []why.OpenTransaction, longest time.Duration) error {
+func printHanging(a *cli.App, open []explain.OpenTransaction, longest time.Duration) error {
 	found := []hangingRow{}
 	var rows [][]string
 	for _, t := range open {

@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/internal/leaders"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/explain"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // whyFlags holds the flags that select the problems to explain.
@@ -106,7 +106,7 @@ func (f *whyFlags) whileDown(ctx context.Context, a *cli.App, unreachable error)
 	if err != nil {
 		return unreachable
 	}
-	summary, err := why.SummarizeEvents(collected.Events, len(collected.Silent) > 0, f.query(a, nil), unreachable)
+	summary, err := explain.SummarizeEvents(collected.Events, len(collected.Silent) > 0, f.query(a, nil), unreachable)
 	if err != nil || summary.KeptDown() == "" {
 		return unreachable
 	}
@@ -120,8 +120,8 @@ func (f *whyFlags) whileDown(ctx context.Context, a *cli.App, unreachable error)
 }
 
 // query returns the query for the problems that the flags select.
-func (f *whyFlags) query(a *cli.App, client *kgo.Client) why.Query {
-	q := why.Query{Topic: f.topic, Client: f.client, Group: f.group, TransactionalID: f.txid}
+func (f *whyFlags) query(a *cli.App, client *kgo.Client) explain.Query {
+	q := explain.Query{Topic: f.topic, Client: f.client, Group: f.group, TransactionalID: f.txid}
 	if f.pid >= 0 {
 		q.ProducerID = &f.pid
 	}
@@ -144,7 +144,7 @@ func (f *whyFlags) query(a *cli.App, client *kgo.Client) why.Query {
 
 // printJSON prints the newest problems, and on standard error what could not be checked.
 func (f *whyFlags) printJSON(ctx context.Context, a *cli.App, client *kgo.Client) error {
-	found, unknown, err := why.Problems(ctx, client, f.query(a, client), f.limit)
+	found, unknown, err := explain.Problems(ctx, client, f.query(a, client), f.limit)
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (f *whyFlags) printJSON(ctx context.Context, a *cli.App, client *kgo.Client
 
 // printText prints the worst problems and what groups are waiting for, and on standard error what was checked.
 func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client) error {
-	summary, err := why.Summarize(ctx, client, f.query(a, client))
+	summary, err := explain.Summarize(ctx, client, f.query(a, client))
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client
 // printNotes prints each note as one line on standard error.
 func printNotes(a *cli.App, notes []string) {
 	for _, note := range notes {
-		fmt.Fprintln(a.Err, protocol.Printable(note))
+		fmt.Fprintln(a.Err, phrase.Printable(note))
 	}
 }
 
@@ -215,14 +215,14 @@ func (f *whyFlags) missing(ctx context.Context, admin *kadm.Client) (string, err
 // warnSilent prints a warning if brokers' HTTP consoles that the user named with --console did not return their events.
 func warnSilent(a *cli.App, f *cli.EventFlags, collected *cli.ConsoleEvents) {
 	if len(f.Consoles) > 0 && len(collected.Silent) > 0 {
-		fmt.Fprintln(a.Err, "the events of some brokers are missing: "+protocol.PrintableLines(strings.Join(collected.Silent, "; ")))
+		fmt.Fprintln(a.Err, "the events of some brokers are missing: "+phrase.PrintableLines(strings.Join(collected.Silent, "; ")))
 	}
 }
 
 // whyOne prints the explanation of one item: a record given as TOPIC:PARTITION@OFFSET, or another question that
-// why.ParseQuestion accepts, such as an event number from the console page.
+// explain.ParseQuestion accepts, such as an event number from the console page.
 func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags) error {
-	question, err := why.ParseQuestion(about)
+	question, err := explain.ParseQuestion(about)
 	if err != nil {
 		return cli.Usage("%w", err)
 	}
@@ -244,7 +244,7 @@ func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags
 			return err
 		}
 		warnSilent(a, events, &collected)
-		answer := why.Ask(ctx, client, collected.Events, []why.Question{question})[0]
+		answer := explain.Ask(ctx, client, collected.Events, []explain.Question{question})[0]
 		if answer.Error != "" {
 			return cli.Failed(cli.ExitFailed, "%s", answer.Error)
 		}
@@ -262,7 +262,7 @@ func whyOne(a *cli.App, cmd *cobra.Command, about string, events *cli.EventFlags
 const maxAccountLines = 20
 
 // nothingFound returns the lines that say that no problem was found, in which period, and what has happened in it.
-func (f *whyFlags) nothingFound(s *why.Summary) []string {
+func (f *whyFlags) nothingFound(s *explain.Summary) []string {
 	lines := []string{"Found no record that the broker has lost or rejected, or that was stored twice after a failed or delayed request."}
 	if len(s.Unknown) > 0 {
 		lines[0] = "Found no problem, but not everything could be checked."

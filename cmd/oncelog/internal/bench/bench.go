@@ -25,8 +25,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/conformance"
-	"github.com/oncelog/oncelog/conformance/wire"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
+	"github.com/oncelog/oncelog/internal/wire"
 )
 
 // Options configures a run: the benchmark, the connection to the cluster, and the progress output.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // A schedule determines when each record or transaction is due, regardless of the outcome of earlier ones (an open

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/testkit/fixture"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // keySearchTime bounds the search for a key.

@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/conformance/report"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 const wrongRecordsHeading = "Records are missing, duplicated or wrongly visible"

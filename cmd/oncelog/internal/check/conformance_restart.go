@@ -10,7 +10,7 @@ import (
 
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/internal/printed"
-	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // restartFlag adds --restart to cmd, which sets config.Restart.

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/internal/restarts"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // The time limits of verify run --restart.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // Confirm asks a question, and returns an error unless the user types yes. It returns nil without asking if standard
@@ -19,7 +19,7 @@ func (a *App) Confirm(ctx context.Context, question string) error {
 	if _, shown := a.Out.(*Terminal); !shown || !isFile || !term.IsTerminal(int(in.Fd())) {
 		return nil
 	}
-	fmt.Fprintf(a.Out, "%s [y/N] ", protocol.Printable(question))
+	fmt.Fprintf(a.Out, "%s [y/N] ", phrase.Printable(question))
 	agreed := make(chan bool, 1)
 	go func() { // Ctrl-C does not interrupt the read; it ends with the process
 		line, err := bufio.NewReader(in).ReadString('\n')

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
 	"github.com/oncelog/oncelog/internal/leaders"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -76,7 +76,7 @@ func (a *App) Report(ctx context.Context, err error) int {
 	}
 	text, hint := a.explainAccess(err)
 	// The error may quote names that clients have chosen.
-	fmt.Fprintf(a.Err, "oncelog: %s\n", protocol.PrintableLines(withPlainArguments(event.TodaysNames(text), a.Args)))
+	fmt.Fprintf(a.Err, "oncelog: %s\n", phrase.PrintableLines(withPlainArguments(event.TodaysNames(text), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hasAdvice := errors.As(err, &exit) && !errors.Is(err, errNoBroker) || errors.Is(err, serde.ErrNoAnswer)
 	needsAdvice := code == ExitUnreachable && !hasAdvice
@@ -84,14 +84,14 @@ func (a *App) Report(ctx context.Context, err error) int {
 	isLeaderless := errors.As(err, new(leaders.MissingError)) // the cluster has responded
 	afterResponse := a.responseHint(err)                      // before the requests of advertisedHint take time
 	if (code == ExitUnreachable || a.dials.failed.Load()) && !errors.Is(err, errAdvertised) && !isLeaderless {
-		hint = cmp.Or(protocol.Printable(a.advertisedHint(ctx)), hint)
+		hint = cmp.Or(phrase.Printable(a.advertisedHint(ctx)), hint)
 	}
 	switch {
 	case hint != "":
 		fmt.Fprintf(a.Err, "  %s\n", hint)
 	case !lacksResponse, isLeaderless, !a.triedBrokers.Load():
 	case afterResponse != "":
-		fmt.Fprintf(a.Err, "  %s\n", protocol.Printable(afterResponse))
+		fmt.Fprintf(a.Err, "  %s\n", phrase.Printable(afterResponse))
 	case !needsAdvice:
 	case a.triedConsole(context.WithoutCancel(ctx)):
 		fmt.Fprintf(a.Err, "  %s is the console of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n",

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 func TestExitCodesTellFilesFromBrokers(t *testing.T) {

@@ -11,8 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/spelling"
+	"github.com/oncelog/oncelog/internal/spelling"
 )
 
 // ArgumentsOn installs argument validation on all subcommands of cmd, derived from the arguments in their usage lines.
@@ -132,7 +131,7 @@ func flagHint(cmd *cobra.Command, name string) string {
 // NoSuch returns the message that a topic or a group (kind) does not exist. It suggests the closest of the known names,
 // or else lists them if there are at most five. It escapes the names.
 func NoSuch(kind, name string, known []string) string {
-	return protocol.Printable(noSuch(kind, name, known))
+	return phrase.Printable(noSuch(kind, name, known))
 }
 
 func noSuch(kind, name string, known []string) string {

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
-	"github.com/oncelog/oncelog/protocol/pages"
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // This file finds the console page of a broker. An address that the user has not named is sent a token or a modifying

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
-	"github.com/oncelog/oncelog/protocol/pages"
+	"github.com/oncelog/oncelog/internal/pages"
 )
 
 const (

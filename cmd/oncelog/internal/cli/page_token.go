@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // A TokenFlag names a file that contains a token. A token on the command line would be visible in the process list.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // A responseWatcher is a hook that records whether brokers have responded to a command, and which have not.

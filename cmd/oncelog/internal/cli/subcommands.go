@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oncelog/oncelog/protocol/spelling"
+	"github.com/oncelog/oncelog/internal/spelling"
 )
 
 // Execute runs the command of root that args name.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A Terminal is a writer that escapes control characters, so that the terminal does not interpret them. Commands print
@@ -45,14 +45,14 @@ func (t *Terminal) Write(b []byte) (int, error) {
 		}
 	}
 	t.rest = slices.Clone(text[end:])
-	_, err := io.WriteString(t.Screen, protocol.PrintableLines(string(text[:end])))
+	_, err := io.WriteString(t.Screen, phrase.PrintableLines(string(text[:end])))
 	return len(b), err
 }
 
 // Alarm writes word to out, in red if out is a terminal with colors.
 func Alarm(out io.Writer, word string) error {
 	if t, ok := out.(*Terminal); ok && !t.Plain && word != "" {
-		_, err := fmt.Fprintf(t.Screen, "\x1b[1;31m%s\x1b[0m", protocol.Printable(word))
+		_, err := fmt.Fprintf(t.Screen, "\x1b[1;31m%s\x1b[0m", phrase.Printable(word))
 		return err
 	}
 	_, err := io.WriteString(out, word)
@@ -62,7 +62,7 @@ func Alarm(out io.Writer, word string) error {
 // Cell returns s for use in a table, quoted if it has unprintable characters, so that no two values look alike and each
 // can be copied.
 func Cell(s string) string {
-	if protocol.Printable(s) != s {
+	if phrase.Printable(s) != s {
 		return strconv.Quote(s)
 	}
 	return s
@@ -97,7 +97,7 @@ func withPlainArguments(text string, args []string) string {
 			arg = value
 		}
 		if strings.ContainsAny(arg, "\n\t") && strings.TrimSpace(arg) != "" {
-			text = strings.ReplaceAll(text, arg, protocol.Printable(arg))
+			text = strings.ReplaceAll(text, arg, phrase.Printable(arg))
 		}
 	}
 	return text

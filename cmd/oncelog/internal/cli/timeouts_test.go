@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/pages"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // slowConsoles is a transport on which the host "paused" never responds, and every other one after 3 s.

@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/internal/notes"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // ClearCommand returns the command "oncelog clear".
@@ -45,7 +45,7 @@ func clearTopics(ctx context.Context, a *cli.App, f *cli.ControlFlags) error {
 		return err
 	}
 	for _, note := range header.Values(notes.Header) {
-		fmt.Fprintln(a.Err, "note: "+protocol.Printable(note))
+		fmt.Fprintln(a.Err, "note: "+phrase.Printable(note))
 	}
 	_, err = fmt.Fprintln(a.Out, "Deleted the records of all topics.")
 	return err

@@ -19,8 +19,8 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // monitorFlags holds the filters that select which requests the monitor shows.
@@ -124,7 +124,7 @@ func printExchange(a *cli.App, t *proxy.Told) error {
 	if a.Format == "json" {
 		return a.PrintJSON(t)
 	}
-	_, err := fmt.Fprintln(a.Out, protocol.Printable(t.Text))
+	_, err := fmt.Fprintln(a.Out, phrase.Printable(t.Text))
 	return err
 }
 
@@ -192,7 +192,7 @@ func printStream(a *cli.App, stream io.ReadCloser) (lost, err error) {
 		if err := json.Unmarshal(one, &exchange); err != nil {
 			return nil, err
 		}
-		if _, err := fmt.Fprintln(a.Out, protocol.Printable(exchange.Text)); err != nil {
+		if _, err := fmt.Fprintln(a.Out, phrase.Printable(exchange.Text)); err != nil {
 			return nil, err
 		}
 	}

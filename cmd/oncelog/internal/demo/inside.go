@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // others returns the ids of all brokers except the given one.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A Count is the number of records that a scene is expected to lose or duplicate.
@@ -198,7 +198,7 @@ func (r *SceneResult) verdict() string {
 	}
 	text := fmt.Sprintf("%s was %s once", each, effect)
 	if r.Unsure > 0 {
-		text += ", but the producer got an error for " + protocol.Count(r.Unsure, "record")
+		text += ", but the producer got an error for " + phrase.Count(r.Unsure, "record")
 	}
 	return text
 }
@@ -221,7 +221,7 @@ func (r *SceneResult) name(fate Fate) string {
 	if len(some) == 1 {
 		return some[0].Record + " was"
 	}
-	return fmt.Sprintf("%d of %s were", len(some), protocol.Count(len(r.Rows), "record"))
+	return fmt.Sprintf("%d of %s were", len(some), phrase.Count(len(r.Rows), "record"))
 }
 
 // Wrong returns the rows of the records that were lost, duplicated, or processed although their transaction was aborted.

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol/memnet"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // playVirtually runs a demo in virtual time, with the given pause at each explanation, and requires that it ends as expected.

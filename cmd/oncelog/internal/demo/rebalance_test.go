@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 // The scenes of the rebalance demo with a paused consumer keep their expected outcome if its successor's JoinGroup is 4

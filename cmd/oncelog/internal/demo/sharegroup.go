@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/internal/sharegroup"
 )
 
 var shareGroup = Demo{

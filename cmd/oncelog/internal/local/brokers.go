@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // Brokers controls the brokers of one cluster, wherever they run. Here implements it for brokers in this process, and

@@ -21,13 +21,13 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // A Cluster is one broker, or several that form a cluster, with the services around them.

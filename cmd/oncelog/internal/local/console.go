@@ -8,15 +8,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
+	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/internal/ownclient"
+	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
@@ -31,9 +31,9 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Wait = await.HandlerWithFaults(config.Client, config.Events, &c.rules)
-	why.Attach(&config)
+	explain.Attach(&config)
 	if c.IsStrict() {
-		why.AttachStrict(&config)
+		explain.AttachStrict(&config)
 	}
 	config.Problems = c.withAllEvents(config.Problems)
 	config.Fixture = changes.FixtureHandler(config.Client)

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/protocol/httpaccess"
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/httpaccess"
+	"github.com/oncelog/oncelog/internal/iomutex"
 )
 
 // ControlFile is the file in a Cluster's data directory from which oncelog cluster learns how to reach it.

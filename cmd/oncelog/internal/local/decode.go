@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/broker/registry/schema"
-	"github.com/oncelog/oncelog/broker/registry/serde"
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/iomutex"
+	"github.com/oncelog/oncelog/internal/schema"
+	"github.com/oncelog/oncelog/internal/schema/serde"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 var formats = map[schema.Kind]string{schema.Avro: "avro", schema.Protobuf: "protobuf", schema.JSON: "json-schema"}

@@ -20,10 +20,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/protocol/iomutex"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/iomutex"
+	"github.com/oncelog/oncelog/internal/textfile"
+	"github.com/oncelog/oncelog/testkit/fixture"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // This file loads fixtures into brokers, at their start and after a reset.

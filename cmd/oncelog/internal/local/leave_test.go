@@ -15,14 +15,14 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/memnet"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // A departure is a request whose client disconnects, and the requests that prepare it. Each is a method, a target and a body,

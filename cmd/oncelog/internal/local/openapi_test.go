@@ -13,16 +13,16 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/explain"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
@@ -90,13 +90,13 @@ var operations = []operation{
 		"/api/group?name=billing", ""},
 	{"GET /api/subject", "Returns the versions of a subject, and the schema of one.", "name* version", nil, console.SubjectOverview{}, "", ""},
 	{"GET /api/history", "Returns who wrote a record, its duplicates, its transaction, and which groups have committed past it.",
-		"topic* partition* offset* copies", nil, why.RecordHistory{}, "/api/history?topic=orders&partition=0&offset=0", ""},
+		"topic* partition* offset* copies", nil, explain.RecordHistory{}, "/api/history?topic=orders&partition=0&offset=0", ""},
 	{"GET /api/events", "Returns what happens, as a stream or, with follow=false, as a JSON array.",
 		"after kind txid topic client group pid node follow", nil, stream, "", ""},
-	{"GET /api/why", "Explains a record, an event or a request in words.", "about*", nil, []why.Answer{},
+	{"GET /api/why", "Explains a record, an event or a request in words.", "about*", nil, []explain.Answer{},
 		"/api/why?about=orders:0@0", ""},
 	{"GET /api/problems", "Lists the problems that oncelog why finds, the worst first.", "since topic group client format overlapped",
-		nil, why.ProblemList{}, "/api/problems", ""},
+		nil, explain.ProblemList{}, "/api/problems", ""},
 	{"GET /api/faults", "Lists the fault rules.", "", nil, proxy.Rules{}, "/api/faults", ""},
 	{"POST /api/faults", "Adds a fault rule.", "", proxy.NewRule{}, proxy.NewRule{}, "/api/faults", `{"rule": "lose-answer api=Produce"}`},
 	{"GET /api/faults/{id}/hits", "Lists the requests that a rule has hit.", "wait timeout", nil, proxy.Hits{},
@@ -149,7 +149,7 @@ func TestEachRouteIsDescribed(t *testing.T) {
 	}
 	root := os.DirFS("../../../..")
 	found := 0
-	for _, folder := range []string{"broker", "cmd"} {
+	for _, folder := range []string{"broker", "testkit", "cmd"} {
 		err := fs.WalkDir(root, folder, func(name string, d fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 				return err

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/registry/schema/jsonschema"
+	"github.com/oncelog/oncelog/internal/schema/jsonschema"
 )
 
 // A document is docs/openapi.json, changed so that its objects allow no field that is not described.

@@ -5,9 +5,8 @@ import (
 	"net/http"
 
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
 // Registry returns the schema registry's handler for clients, with the fault rules applied.
@@ -16,7 +15,7 @@ func (c *Cluster) Registry() http.Handler { return proxy.BeforeRegistry(&c.rules
 // OnlyLocal wraps a registry on a loopback address so that it rejects requests whose Host is not local. This prevents
 // DNS rebinding, by which a web page could read and change the schemas.
 func OnlyLocal(registry http.Handler) http.Handler {
-	return hostGuard{registry: registry, refused: func(r *http.Request) bool { return !protocol.IsLocal(r.Host) }}
+	return hostGuard{registry: registry, refused: func(r *http.Request) bool { return !httpaccess.IsLocal(r.Host) }}
 }
 
 // NotRebound wraps a registry that programs reach by any host name, such as that of a container, so that it rejects

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/registry"
-	"github.com/oncelog/oncelog/broker/registry/serde"
-	"github.com/oncelog/oncelog/protocol/iomutex"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/iomutex"
+	"github.com/oncelog/oncelog/internal/schema/serde"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // SchemaRegistry returns the handler of a schema registry that stores its schemas through any running broker.

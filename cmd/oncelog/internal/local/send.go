@@ -7,9 +7,9 @@ import (
 	"net/http"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/protocol/iomutex"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/iomutex"
+	"github.com/oncelog/oncelog/internal/textfile"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // sendHandler returns the handler for POST /api/send. It serializes the requests, so that only one body is in memory.

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // Command returns the command "oncelog log".
@@ -331,7 +331,7 @@ func shown(v any) string {
 	if v == nil {
 		return "null"
 	}
-	return protocol.Printable(fmt.Sprint(v))
+	return phrase.Printable(fmt.Sprint(v))
 }
 
 // textOf returns b as a string, or nil if b is nil.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // JavaFile writes only ASCII, because Java reads properties as Latin-1, and a user name and password with other

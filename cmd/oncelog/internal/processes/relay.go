@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 // A relay forwards the events of all brokers, which it reads from their HTTP ports.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // consumeFlags are the flags of the consume command.
@@ -219,7 +219,7 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 	}
 	if err == nil && f.exit && !f.uncommitted && ctx.Err() == nil {
 		if err := reportWaiting(ctx, a, client, topics, f.reads); err != nil { // all requested records have been printed
-			fmt.Fprintf(a.Err, "cannot tell whether records wait for a transaction: %s\n", protocol.PrintableLines(err.Error()))
+			fmt.Fprintf(a.Err, "cannot tell whether records wait for a transaction: %s\n", phrase.PrintableLines(err.Error()))
 		}
 	}
 	return err

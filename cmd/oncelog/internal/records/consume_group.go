@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A member keeps consume --group running while the group's coordinator is unavailable, for at most --timeout.
@@ -57,7 +57,7 @@ func (m *member) tolerates(err error) bool {
 	failed := m.failed
 	m.mu.Unlock()
 	if isFirst {
-		fmt.Fprintln(m.app.Err, protocol.Printable(fmt.Sprintf("group %s is unavailable; trying again: %v", m.group, err)))
+		fmt.Fprintln(m.app.Err, phrase.Printable(fmt.Sprintf("group %s is unavailable; trying again: %v", m.group, err)))
 	}
 	return time.Since(failed) < m.app.Client.Timeout
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/shareconsumer"
-	"github.com/oncelog/oncelog/conformance/sharegroup"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/sharegroup"
 )
 
 // checkShare rejects flags that cannot be used with --share, and normalizes --offset for a share group.
@@ -103,7 +103,7 @@ func placeShareGroup(ctx context.Context, a *cli.App, f *consumeFlags) error {
 func warnNotAccepted(a *cli.App, results kgo.ShareAckResults) {
 	for _, r := range results {
 		if r.Err != nil {
-			why := protocol.PrintableLines(r.Err.Error())
+			why := phrase.PrintableLines(r.Err.Error())
 			fmt.Fprintf(a.Err, "some printed records of %s-%d may be delivered again: %s\n", r.Topic, r.Partition, why)
 		}
 	}

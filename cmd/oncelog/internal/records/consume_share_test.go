@@ -16,7 +16,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/internal/sharegroup"
 )
 
 const (

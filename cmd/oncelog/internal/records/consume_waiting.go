@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/logread"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/testkit/explain"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // maxCounted is the maximum number of records that are read only to be counted.
@@ -42,7 +42,7 @@ func reportWaiting(ctx context.Context, a *cli.App, client *kgo.Client, topics [
 	if len(held) == 0 {
 		return nil
 	}
-	open, err := why.OpenTransactions(ctx, admin, held)
+	open, err := explain.OpenTransactions(ctx, admin, held)
 	if err != nil {
 		return err
 	}

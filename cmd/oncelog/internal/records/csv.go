@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // ReadCSVRecords reads CSV with a header line and returns one record per row. The key is the first column, and the

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 // A deserializer converts keys and values to JSON. When it cannot, it prints a note, once for each cause.
@@ -72,7 +72,7 @@ func (d *deserializer) json(r *kgo.Record, part string, b []byte) json.RawMessag
 	if !d.reported[why] {
 		d.reported[why] = true
 		fmt.Fprintf(d.notes, "the %s at %s-%d offset %d is shown as bytes: %s\n", part, r.Topic, r.Partition, r.Offset,
-			protocol.Printable(err.Error()))
+			phrase.Printable(err.Error()))
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // findFlags are the flags of the find command.
@@ -117,10 +117,10 @@ func find(ctx context.Context, a *cli.App, text string, f *findFlags) (err error
 		return notSearched(ctx, err)
 	}
 	for _, warning := range searched.Warnings {
-		fmt.Fprintln(a.Err, protocol.Printable(warning))
+		fmt.Fprintln(a.Err, phrase.Printable(warning))
 	}
 	if searched.ReadAs != "" {
-		fmt.Fprintln(a.Err, protocol.Printable(searched.ReadAs))
+		fmt.Fprintln(a.Err, phrase.Printable(searched.ReadAs))
 	}
 	summary := o.summary(searched)
 	switch {

@@ -15,8 +15,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/bench"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/shell"
-	"github.com/oncelog/oncelog/protocol"
 )
 
 // produceFlags are the flags of the produce command.
@@ -171,7 +171,7 @@ func endTransaction(ctx context.Context, a *cli.App, client *kgo.Client, f *prod
 	if f.txn == "" {
 		return nil
 	}
-	records := protocol.Count(sent, "record")
+	records := phrase.Count(sent, "record")
 	if f.hang {
 		fmt.Fprintf(a.Err, "transaction %s left open with %s; read_committed consumers stop at its first record until it times out\n",
 			f.txn, records)

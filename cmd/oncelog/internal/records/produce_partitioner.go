@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/shell"
-	"github.com/oncelog/oncelog/protocol"
 )
 
 // dropPartition is a command that removes the partitions from the output of consume --json.
@@ -65,7 +65,7 @@ func (s *sender) warnOfKeptPartition(r *kgo.Record, line []byte) error {
 	}
 	s.warned = true
 	fmt.Fprintf(s.app.Err, "warning: a record from %s keeps its partition %d, but Java's partitioner puts its key into partition %d of %s\n"+
-		"  to let the keys choose, pipe the input through %s\n", protocol.Printable(origin.Topic), r.Partition, byKey, r.Topic, dropPartition)
+		"  to let the keys choose, pipe the input through %s\n", phrase.Printable(origin.Topic), r.Partition, byKey, r.Topic, dropPartition)
 	return nil
 }
 

@@ -15,11 +15,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
-	"github.com/oncelog/oncelog/protocol/oserr"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/oserr"
+	"github.com/oncelog/oncelog/internal/textfile"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // maxLine is the maximum size in bytes of one record read from standard input.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/times"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // SaveCommand returns the command "oncelog save".
@@ -98,7 +98,7 @@ func saveWithRetries(ctx context.Context, a *cli.App, save func(out io.Writer, n
 		return err
 	})
 	for _, note := range notes {
-		fmt.Fprintln(a.Err, protocol.PrintableLines(note))
+		fmt.Fprintln(a.Err, phrase.PrintableLines(note))
 	}
 	return err
 }

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
-	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
-	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/internal/schema"
+	"github.com/oncelog/oncelog/internal/schema/ordered"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 // undefinedTypes returns the full names of the Avro types that err reports as not defined.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
-	"github.com/oncelog/oncelog/broker/registry/schema/protobuf"
-	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/internal/schema"
+	"github.com/oncelog/oncelog/internal/schema/protobuf"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 // A protoReader reads a .proto file and those that it imports.

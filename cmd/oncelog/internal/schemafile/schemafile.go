@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
-	"github.com/oncelog/oncelog/broker/registry/serde"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/schema"
+	"github.com/oncelog/oncelog/internal/schema/serde"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // kinds maps file extensions to schema types.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/schema"
-	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/internal/schema"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 // A Set holds the files of one command line, so that an Avro file can use the types of earlier ones. The zero value is empty.

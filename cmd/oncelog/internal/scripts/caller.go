@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/internal/sleep"
 )
 
 // callerInterval is the time between two checks of the caller's session.

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/internal/manual"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/shell"
-	"github.com/oncelog/oncelog/protocol"
 )
 
 // LogVariable names the environment variable with the path of the container's log. The image sets it to the standard
@@ -89,14 +89,14 @@ func (c *call) printHint(e *unsupportedError) {
 
 // showHint prints hint on standard error, and once in the container's log.
 func (c *call) showHint(hint string) {
-	fmt.Fprintln(c.Err, protocol.PrintableLines(hint))
+	fmt.Fprintln(c.Err, phrase.PrintableLines(hint))
 	c.logHint(hint, c.Err)
 }
 
 // logHint writes hint once to the container's log, unless the log is shown, which has the hint already.
 func (c *call) logHint(hint string, shown io.Writer) {
 	if log := os.Getenv(LogVariable); log != "" {
-		if err := logOnce(log, protocol.PrintableLines(hint)+"\n", shown); err != nil {
+		if err := logOnce(log, phrase.PrintableLines(hint)+"\n", shown); err != nil {
 			c.warn("cannot copy this hint to the container's log: " + err.Error())
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/internal/sweep"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
 // containerLog gives the test an empty container's log, and returns a function that reads it.

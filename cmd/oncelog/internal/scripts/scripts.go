@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // Command is the first argument with which the image's script starts the program. It is not a command for users.
@@ -80,7 +80,7 @@ func (c *call) report(ctx context.Context, err error) int {
 
 // warn prints a message on standard error, after the tool's name.
 func (c *call) warn(message string) {
-	fmt.Fprintf(c.Err, "%s: %s\n", c.tool, protocol.PrintableLines(message))
+	fmt.Fprintf(c.Err, "%s: %s\n", c.tool, phrase.PrintableLines(message))
 }
 
 // print writes text to standard output.

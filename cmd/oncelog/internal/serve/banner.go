@@ -13,9 +13,9 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/internal/strictmode"
-	"github.com/oncelog/oncelog/protocol"
 )
 
 // A BannerNode describes one broker in the JSON form of the banner.
@@ -164,7 +164,7 @@ func describeNodes(nodes []*local.Node) string {
 	if len(nodes) == 1 && hasPeers {
 		return "member of a cluster"
 	}
-	return protocol.Count(len(nodes), "broker")
+	return phrase.Count(len(nodes), "broker")
 }
 
 // commandName returns the command that the user types to run this program, given os.Args[0]: a relative path such as

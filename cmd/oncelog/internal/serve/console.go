@@ -11,14 +11,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/await"
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // consoleFlags holds the flags of the console command.
@@ -87,7 +87,7 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	config := console.Config{
 		Client: options, Command: commandName(os.Args[0]), Wait: await.Handler(options, nil), Token: token,
 	}
-	why.Attach(&config)
+	explain.Attach(&config)
 	config.Fixture = changes.FixtureHandler(options)
 	if schemas != nil {
 		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)

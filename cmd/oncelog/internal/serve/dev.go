@@ -14,14 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
+	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/internal/strictmode"
-	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // devFlags are the flags of the dev command.

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // placeListener chooses the listener for clients, and adapts properties to it. portGiven reports whether --port was set

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/schemafile"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 	"github.com/oncelog/oncelog/internal/transient"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/manual"
-	"github.com/oncelog/oncelog/protocol/lazy"
-	"github.com/oncelog/oncelog/protocol/spelling"
+	"github.com/oncelog/oncelog/internal/spelling"
 )
 
 // renamed maps environment variables of popular Kafka images to their equivalents here.

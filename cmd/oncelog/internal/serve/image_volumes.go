@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // bitnamiLogDirs is where Bitnami's image keeps Kafka's data. Compose files mount it, or one of its parents.

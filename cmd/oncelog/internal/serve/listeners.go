@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // plaintext is a security protocol, and the name of the default listener.

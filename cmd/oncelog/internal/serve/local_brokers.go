@@ -16,17 +16,17 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/httpaccess"
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/freeport"
-	"github.com/oncelog/oncelog/protocol/httpaccess"
-	"github.com/oncelog/oncelog/protocol/pages"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // CloseTimeout bounds a clean shutdown; after it, the process exits as if killed, which loses nothing that was

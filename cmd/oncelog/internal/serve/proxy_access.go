@@ -13,7 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/protocol/httpaccess"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 )
 
 // A lateGuard guards the control port of a proxy that started before its brokers; the port needs a token only if they

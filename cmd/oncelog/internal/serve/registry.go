@@ -6,13 +6,13 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/httpaccess"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/freeport"
-	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
 // registrySetting is the equivalent of --schema-registry for a configuration file and the container image.

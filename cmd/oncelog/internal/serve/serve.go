@@ -20,8 +20,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/internal/strictmode"
-	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // brokerFlags holds the broker configuration flags that dev and serve share.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/protocol/oserr"
+	"github.com/oncelog/oncelog/internal/oserr"
 )
 
 // startError wraps an error from starting a broker. Errors in the configuration, the features or the listen address

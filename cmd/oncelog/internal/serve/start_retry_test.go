@@ -16,9 +16,9 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/registry"
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 func TestTheImageCreatesItsTopicsAfterAnOutageOfTheController(t *testing.T) {

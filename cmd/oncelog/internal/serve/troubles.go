@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/internal/checkers"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 const (
@@ -50,7 +50,7 @@ type troubleLog struct {
 }
 
 func newTroubleLog(logger *slog.Logger) *troubleLog {
-	return &troubleLog{logger: logger, warning: why.Warnings(), seen: map[troubleKey]bool{}}
+	return &troubleLog{logger: logger, warning: explain.Warnings(), seen: map[troubleKey]bool{}}
 }
 
 // follow logs the troubles in the events of ring, in a goroutine. stop logs those that are left, and waits for it.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/auth"
 )
 
 // A newUser is a user that --add-scram defines.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // Examples lists forms that Parse accepts, for help and error texts.

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // endedWell is the Line.Detail of an instance that exited without an error.
@@ -24,7 +24,7 @@ func advise(r *verdict.BadRecords, bad []watched, restartedAt []int64) {
 		return
 	}
 	r.Advice = verdict.BadTexts[verdict.BadStops].Advice
-	when := protocol.Count(r.Crashes, "time")
+	when := phrase.Count(r.Crashes, "time")
 	switch {
 	case !slices.ContainsFunc(bad, func(w watched) bool { return !slices.Contains(restartedAt, w.offset+1) }):
 		when = "at each bad record"
@@ -140,7 +140,7 @@ func summarizeBad(results []badResult) *verdict.BadRecords {
 		}
 		r.What += strings.Replace(first.sentence(), theRecords, describe(came, " and "), 1) + " "
 		if first.sentence() == reported {
-			r.What += fmt.Sprintf("It printed “%s”. ", protocol.Shorten(first.report, maxReport))
+			r.What += fmt.Sprintf("It printed “%s”. ", phrase.Shorten(first.report, maxReport))
 		}
 	}
 	r.What += "All good records were processed."
@@ -177,7 +177,7 @@ const maxReport = 300
 func describe(all []watched, between string) string {
 	var texts []string
 	for _, w := range all {
-		texts = append(texts, fmt.Sprintf("%s (%s)", protocol.Shorten(w.name, judge.MaxName), w.flaw))
+		texts = append(texts, fmt.Sprintf("%s (%s)", phrase.Shorten(w.name, judge.MaxName), w.flaw))
 	}
 	return strings.Join(texts, between)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/internal/relay"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 const (
@@ -113,7 +113,7 @@ func (t *trial) openCalls(program int, name string, m *match.Matcher) (*service,
 		}
 		key := cmp.Or(r.Header.Get("Idempotency-Key"), r.Header.Get("X-Idempotency-Key"))
 		line := &story.Line{Program: program, API: story.APICall, Service: name, Word: r.Method, Record: recordOfCall(m, r, body, key)}
-		line.IdempotencyKey = protocol.Shorten(t.settings.Secrets.Hide(key), maxIdempotencyKey)
+		line.IdempotencyKey = phrase.Shorten(t.settings.Secrets.Hide(key), maxIdempotencyKey)
 		endpoint := r.Method + " " + r.URL.Path
 		one := call{name, result{first: line.Record, compared: t.comparable(endpoint + " " + string(body))}, line.ServiceStep().OnlyReads()}
 		if t.learned == nil || !place.IsZero() { // otherwise the first key is all that counts
@@ -203,7 +203,7 @@ func endpointOf(path, record string) string {
 			}
 		}
 	}
-	return protocol.Shorten(strings.Join(parts, "/"), maxPath)
+	return phrase.Shorten(strings.Join(parts, "/"), maxPath)
 }
 
 // unescaped decodes a form or a query, and returns any other text unchanged.

@@ -18,15 +18,15 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/conformance/sharegroup"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/schema/serde"
+	"github.com/oncelog/oncelog/internal/sharegroup"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
 // A cluster holds the brokers of one run. Each instance of the program reaches them through its own proxy; oncelog

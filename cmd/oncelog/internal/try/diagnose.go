@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // describe converts an error from the first run of the program under test, which has no injected failure, into a
@@ -259,7 +259,7 @@ func (t *trial) whyNoEffects(l *plan.Learned) (why, advice string) {
 	case len(wrote) == 0 && len(t.input) > 0:
 		todo = append(todo, "If it needs other records, use --data FILE")
 		return fmt.Sprintf("the program wrote nothing to %s. It read records such as %s",
-			places, protocol.Shorten(string(t.plain[0].Value), judge.MaxName)), strings.Join(todo, ". ")
+			places, phrase.Shorten(string(t.plain[0].Value), judge.MaxName)), strings.Join(todo, ". ")
 	case len(wrote) > 0:
 		return "no record of the output names the key of an input record",
 			"Let the program copy the key to the record that it writes. If the output has the key in another form, say where: " +
@@ -289,11 +289,11 @@ func (t *trial) whyNoOtherEffects(l *plan.Learned, places string) (why, advice s
 			"Let --effects print one line for each record"
 	case empty || slices.ContainsFunc(l.Yields, func(y judge.Yield) bool { return y.Unchanged }):
 		why = fmt.Sprintf("the program changed nothing in %s. It got records such as %s",
-			places, protocol.Shorten(string(t.plain[0].Value), judge.MaxName))
+			places, phrase.Shorten(string(t.plain[0].Value), judge.MaxName))
 		return why, cmp.Or(t.tlsAdvice(), "If it needs other records, use --data FILE")
 	case match != "" && !strings.Contains(match, "(") && unmatched != "" && !json.Valid([]byte(unmatched)):
 		return fmt.Sprintf("--match %s names a JSON field, but %s has lines such as %s",
-				match, places, story.InLine(protocol.Shorten(unmatched, judge.MaxName))),
+				match, places, story.InLine(phrase.Shorten(unmatched, judge.MaxName))),
 			"Leave --match out if each line contains the record's key, or give a regular expression whose first group is the key"
 	}
 	return unnamed, "If the program needs other records, use --data FILE. " +
@@ -315,7 +315,7 @@ func mismatchError(r *verdict.Run, s *config.Settings, dir string) error {
 	for _, w := range r.Effects {
 		if source := s.EffectSource(w.Effect); s.KeepsState() && source != "" && config.IsOutside(source) && len(w.Lost) == 0 {
 			return fmt.Errorf("%s still has the results of the run before, so records seem to be processed twice. Use %s",
-				protocol.Shorten(w.Effect, judge.MaxName), verdict.ResetAdvice(source))
+				phrase.Shorten(w.Effect, judge.MaxName), verdict.ResetAdvice(source))
 		}
 	}
 	if err := changedTotalsError(r, s); err != nil {

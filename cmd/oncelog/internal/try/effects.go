@@ -16,14 +16,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/internal/values"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/lazy"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/lazy"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/schema/serde"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 const (
@@ -302,7 +302,7 @@ func tail(output []byte) string {
 		all = append(append(all[:first:first], "..."), all[len(all)-last:]...)
 	}
 	for i := range all {
-		all[i] = protocol.Shorten(all[i], wide)
+		all[i] = phrase.Shorten(all[i], wide)
 	}
 	return strings.Join(all, "\n")
 }

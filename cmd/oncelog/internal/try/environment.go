@@ -14,7 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
-	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // portVariables are set to the port that oncelog has chosen for an instance, which also stands for {port}.

@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"sync"
 
-	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // guardScript reads process group IDs from stdin, and kills those groups when stdin closes. That happens when oncelog

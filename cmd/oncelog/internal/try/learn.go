@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // learn runs the program under test without failures, and stores its requests and results in s.result.Learned as the
@@ -275,7 +275,7 @@ func (t *trial) remarks(l *plan.Learned) (all []string) {
 		all = append(all, fmt.Sprintf("It paused for up to %.1f s before a result, so each run waits for that.", l.Pause))
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Places)) {
-		place, name := l.Places[name], protocol.Shorten(name, judge.MaxName)
+		place, name := l.Places[name], phrase.Shorten(name, judge.MaxName)
 		if place.Many {
 			all = append(all, fmt.Sprintf("A result in %s holds several records, and counts for each of them.", name))
 		}

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/oncelog/oncelog/protocol/freeport"
-	"github.com/oncelog/oncelog/protocol/oserr"
+	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/oserr"
 )
 
 // A forwarder serves a program that has a fixed broker address. It passes each new connection to the proxy of the

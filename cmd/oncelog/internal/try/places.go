@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // guessPlaces returns where each output names its input records, unless that is the first key in a result. For the
@@ -81,14 +81,14 @@ func (s *session) confirmPlaces(ctx context.Context, t *trial, l *plan.Learned) 
 			omitted = t.baseline.omit[o.name]
 			if fewer, err = s.runWithout(ctx, omitted, l.StartsAtEnd); err != nil {
 				return fmt.Errorf("the keys are small numbers, so a run without the keys %s was to show where they stand in %s, but %w\n%s",
-					story.ListOf(omitted, len(omitted)), protocol.Shorten(o.name, judge.MaxName), err, matchAdvice)
+					story.ListOf(omitted, len(omitted)), phrase.Shorten(o.name, judge.MaxName), err, matchAdvice)
 			}
 		}
 		var ambiguous *match.AmbiguousError
 		if l.Places[o.name], err = m.Confirm(o.texts(), fewer[i].texts(), omitted); errors.As(err, &ambiguous) {
 			return fmt.Errorf("oncelog cannot tell which input record a result in %s belongs to. This one has the keys %s:\n  %s\n%s",
-				protocol.Shorten(o.name, judge.MaxName), story.ListOf(ambiguous.Keys, len(ambiguous.Keys)),
-				story.InLine(protocol.Shorten(ambiguous.Text, maxQuoted)), matchAdvice)
+				phrase.Shorten(o.name, judge.MaxName), story.ListOf(ambiguous.Keys, len(ambiguous.Keys)),
+				story.InLine(phrase.Shorten(ambiguous.Text, maxQuoted)), matchAdvice)
 		}
 	}
 	t.setYields(l, t.countAll(m, t.baseline.outputs, l.Places))

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/procgroup"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // A process is a started program together with its child processes.

@@ -7,8 +7,8 @@ import (
 	"net/http"
 
 	"github.com/oncelog/oncelog/broker/registry"
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 // An openBroker admits every request to the schema registry. The logins of a try apply only to its brokers.

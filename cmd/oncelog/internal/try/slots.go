@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 const (
@@ -107,7 +107,7 @@ func (s *session) compareSlots(ctx context.Context, l *plan.Learned) (shared str
 		return "", context.Cause(ctx)
 	}
 	for i := range first {
-		switch name := protocol.Shorten(t.settings.EffectName(i), judge.MaxName); {
+		switch name := phrase.Shorten(t.settings.EffectName(i), judge.MaxName); {
 		case !slices.Equal(first[i], firstAgain[i]):
 			return fmt.Sprintf("--before changed the results of another slot in %s", name), nil
 		case slices.Equal(first[i], second[i]) && !slices.Equal(first[i], initial[i]):

@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
+	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 const (
@@ -68,21 +68,21 @@ func usualCounts(l *plan.Learned, wrong []judge.Wrong) map[string]map[string]int
 func collect(s *verdict.Snapshot, ctx context.Context, c *cluster) (err error) {
 	client := append(asBroker(c.login), kgo.SeedBrokers(c.seeds...))
 	explained := console.Config{Client: client, Events: c.events}
-	why.Attach(&explained)
+	explain.Attach(&explained)
 	server := console.New(console.Config{Client: client, Software: "oncelog", Events: c.events, Copies: explained.Copies})
 	defer server.Close()
 	if s.State, err = fullState(ctx, server); err != nil {
 		return err
 	}
-	var questions []why.Question
+	var questions []explain.Question
 	for b := range s.Batches {
-		q, err := why.ParseQuestion(b.Question())
+		q, err := explain.ParseQuestion(b.Question())
 		if err != nil {
 			return err
 		}
 		questions = append(questions, q)
 	}
-	s.Why = why.Ask(ctx, c.plain, c.allEvents(), questions[max(len(questions)-maxExplained, 0):])
+	s.Why = explain.Ask(ctx, c.plain, c.allEvents(), questions[max(len(questions)-maxExplained, 0):])
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // learnState stores in l the signs that the program of the baseline run t keeps state from one record to the next.
@@ -129,7 +129,7 @@ func changedTotalsError(r *verdict.Run, s *config.Settings) error {
 		v := w.Values[at]
 		return fmt.Errorf("two runs without a failure leave different values in %s, so a loss or a duplicate would not show.\n"+
 			"  %s: first %s, then %s\n%s. If a field may vary and is not a total, exclude it with --ignore",
-			protocol.Shorten(w.Effect, judge.MaxName), story.InLine(v.Key), story.InLine(v.Usual), story.InLine(v.Got), advice)
+			phrase.Shorten(w.Effect, judge.MaxName), story.InLine(v.Key), story.InLine(v.Usual), story.InLine(v.Got), advice)
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // uncommitted returns the keys of the input records whose offsets no group has committed, in the order of the input. known
@@ -117,7 +117,7 @@ func lastErrorIn(text string) (line, rest string) {
 	for i, l := range slices.Backward(lines) {
 		isFrame := strings.HasPrefix(l, "  ") || strings.HasPrefix(l, "\t") || i+1 < len(lines) && goFrame().MatchString(lines[i+1])
 		if errorWords().MatchString(l) && !isFrame {
-			return protocol.Shorten(strings.TrimSpace(l), maxError), strings.Join(lines[i:], "\n")
+			return phrase.Shorten(strings.TrimSpace(l), maxError), strings.Join(lines[i:], "\n")
 		}
 	}
 	return "", ""

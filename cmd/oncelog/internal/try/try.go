@@ -8,16 +8,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/fixture"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/fixture"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/schema/serde"
 )
 
 // Options configures a try.
@@ -200,15 +200,15 @@ func (s *session) conclude() error {
 	}
 	switch {
 	case r.HasTooFewRuns() && r.Interrupted():
-		return fmt.Errorf("the try was interrupted after %s, which is too early for a verdict", protocol.Count(r.Runs, "run"))
+		return fmt.Errorf("the try was interrupted after %s, which is too early for a verdict", phrase.Count(r.Runs, "run"))
 	case r.HasNoRun():
 		return errors.New("no run could be judged; oncelog try show 1 has what the program said")
 	case r.HasTooFewRuns() && !r.CutShort:
 		return fmt.Errorf("no record was lost or duplicated, but %s tells too little. %s",
-			protocol.Count(r.Runs, "run"), strings.Join(r.Notes, " "))
+			phrase.Count(r.Runs, "run"), strings.Join(r.Notes, " "))
 	case r.HasTooFewRuns():
 		return fmt.Errorf("no record was lost or duplicated, but %s tells too little: the time was over after %d of %d failures. "+
-			"Allow more time with --budget, such as --budget 5m", protocol.Count(r.Runs, "run"), r.Planned-r.Untried, r.Planned)
+			"Allow more time with --budget, such as --budget 5m", phrase.Count(r.Runs, "run"), r.Planned-r.Untried, r.Planned)
 	}
 	return nil
 }
@@ -370,6 +370,6 @@ func (t *trial) describeFailure(r *verdict.Run) {
 	case f.Act == plan.Backlog && t.failure.happened:
 		r.Rejected = t.failure.rejected
 		r.What = fmt.Sprintf("the broker rejected %s to %s amid a backlog of %d records",
-			protocol.Count(r.Rejected, "write"), f.Step.Topic, f.Records)
+			phrase.Count(r.Rejected, "write"), f.Step.Topic, f.Records)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A progress prints each new kind of harm on standard error. It names no run, because the verdict may choose a simpler one.
@@ -90,7 +90,7 @@ func harmsOf(r *verdict.Run) (all []string) {
 	for _, w := range r.Effects {
 		add := func(harm string, keys []string) {
 			if len(keys) > 0 {
-				all = append(all, harm+" in "+protocol.Shorten(w.Effect, judge.MaxName))
+				all = append(all, harm+" in "+phrase.Shorten(w.Effect, judge.MaxName))
 			}
 		}
 		if r.UnsentBatch { // They may be waiting for a lease.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // dataFile writes a new file with the given name, and returns its path.

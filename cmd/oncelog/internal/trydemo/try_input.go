@@ -13,15 +13,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/records"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/schema/serde"
+	"github.com/oncelog/oncelog/internal/textfile"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // maxFixture limits the size of a fixture in --data. Each run holds its input in memory.

@@ -23,7 +23,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/console/page"
+	"github.com/oncelog/oncelog/testkit/console/page"
 )
 
 //go:embed *.js

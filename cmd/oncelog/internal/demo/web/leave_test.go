@@ -12,9 +12,9 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
-	"github.com/oncelog/oncelog/internal/sweep"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 	"github.com/oncelog/oncelog/protocol/memnet"
-	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // A leavingClient is the response to a client that disconnects after a number of steps.

@@ -21,8 +21,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/internal/address"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/shell"
-	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // BrokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.

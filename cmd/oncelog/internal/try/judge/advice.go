@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/library"
-	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // A Client is the library or framework through which a program reads and writes records.

@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/internal/values"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -46,7 +47,7 @@ func compareCounts(want, got *Yield) Wrong {
 			w.Doubled = append(w.Doubled, key)
 		default: // one result is no duplicate
 			w.Differs = append(w.Differs, key)
-			w.Values = append(w.Values, Value{Key: key, Got: protocol.Shorten(cmp.Or(append(got.Values[key], key)...), maxShownValue)})
+			w.Values = append(w.Values, Value{Key: key, Got: phrase.Shorten(cmp.Or(append(got.Values[key], key)...), maxShownValue)})
 		}
 	}
 	for _, key := range inOrder(got.Raw) {
@@ -107,7 +108,7 @@ func (e *Observation) addCount(w *Wrong, harm Harm, keys []string) {
 		countShowsHarm = 0 < got && got < usual
 	}
 	if usual > 1 && countShowsHarm {
-		w.Values = append(w.Values, Value{Key: keys[0], Harm: harm, Got: protocol.Count(got, "time"), Usual: protocol.Count(usual, "time")})
+		w.Values = append(w.Values, Value{Key: keys[0], Harm: harm, Got: phrase.Count(got, "time"), Usual: phrase.Count(usual, "time")})
 	}
 }
 
@@ -175,7 +176,7 @@ func union(keys, more []string) []string {
 }
 
 func (w *Wrong) addDifference(d values.Difference) {
-	v := Value{Key: d.Key, Got: protocol.Shorten(d.Got, maxShownValue), Usual: protocol.Shorten(d.Want, maxShownValue), Ignore: d.Ignore}
+	v := Value{Key: d.Key, Got: phrase.Shorten(d.Got, maxShownValue), Usual: phrase.Shorten(d.Want, maxShownValue), Ignore: d.Ignore}
 	switch {
 	case d.Kind != values.Lost && slices.Contains(w.Unchanged, d.Key): // the loss explains it
 		return

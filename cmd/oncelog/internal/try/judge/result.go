@@ -6,7 +6,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/internal/values"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // MaxValues limits the bytes of a whole output that are compared.
@@ -153,7 +153,7 @@ func (s *Stop) String() string {
 		text += ", which it had processed before"
 	}
 	if s.Exits > 0 {
-		return fmt.Sprintf("%s (it exited %s)", text, protocol.Count(s.Exits, "time"))
+		return fmt.Sprintf("%s (it exited %s)", text, phrase.Count(s.Exits, "time"))
 	}
 	return text
 }

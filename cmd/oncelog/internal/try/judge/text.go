@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // An Incident describes input records that suffered the same harm in one output.
@@ -51,9 +51,9 @@ func (w Wrong) String() string {
 	for _, f := range Incidents(w) {
 		all = append(all, f.String())
 	}
-	effect := protocol.Shorten(w.Effect, MaxName)
+	effect := phrase.Shorten(w.Effect, MaxName)
 	if n := len(w.Aborted); n > 0 {
-		all = append(all, fmt.Sprintf("%s reached %s (%s)", protocol.Count(n, "aborted record"), effect, story.ListOf(w.Aborted, n)))
+		all = append(all, fmt.Sprintf("%s reached %s (%s)", phrase.Count(n, "aborted record"), effect, story.ListOf(w.Aborted, n)))
 	}
 	if len(w.Differs) > 0 {
 		names := slices.Clone(w.Differs)
@@ -76,7 +76,7 @@ func (f Incident) String() string {
 	if f.Other != "" {
 		return f.Other
 	}
-	effect := protocol.Shorten(f.Effect, MaxName)
+	effect := phrase.Shorten(f.Effect, MaxName)
 	if v := f.value; v != nil {
 		text := fmt.Sprintf("%s is %s in %s, but %s without a failure", story.InLine(v.Key), v.Got, effect, v.Usual)
 		if len(f.Keys) > 1 {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // ownKey labels the key of a record, or the Idempotency-Key of a call.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // lineWidth is the length at which the list of gaps is cut.
@@ -47,20 +47,20 @@ func Write(r *verdict.Result, w io.Writer) {
 // WriteDuration prints to w how long the runs took, and how many of them the counts of the verdict refer to.
 func WriteDuration(r *verdict.Result, w io.Writer) {
 	took := time.Duration(r.Seconds * float64(time.Second)).Round(time.Second)
-	fmt.Fprintf(w, "%s took %v. The verdict counts %d of them.\n", protocol.Count(r.Performed(), "run"), took, r.Runs)
+	fmt.Fprintf(w, "%s took %v. The verdict counts %d of them.\n", phrase.Count(r.Performed(), "run"), took, r.Runs)
 }
 
 // writeVerdicts prints the verdict on each output. A condition that all outputs share is printed once, below the last.
 func writeVerdicts(r *verdict.Result, w io.Writer) {
 	wide := 0
 	for _, e := range r.Effects {
-		wide = max(wide, len(protocol.Shorten(e.Name, judge.MaxName)))
+		wide = max(wide, len(phrase.Shorten(e.Name, judge.MaxName)))
 	}
 	for i := range r.Effects {
 		e := &r.Effects[i]
-		fmt.Fprintf(w, "  %-*s  %s   %s\n", wide, protocol.Shorten(e.Name, judge.MaxName), e.Title(), summary(e, r.Runs))
+		fmt.Fprintf(w, "  %-*s  %s   %s\n", wide, phrase.Shorten(e.Name, judge.MaxName), e.Title(), summary(e, r.Runs))
 		for _, m := range e.MissingEvidence {
-			fmt.Fprintf(w, "  Missing evidence: %s\n", protocol.Printable(m.String()))
+			fmt.Fprintf(w, "  Missing evidence: %s\n", phrase.Printable(m.String()))
 		}
 		for _, c := range e.Conditions {
 			lacks := func(other verdict.Effect) bool { return !slices.Contains(other.Conditions, c) }
@@ -149,7 +149,7 @@ func uncheckedLine(r *verdict.Result) string {
 			line += fmt.Sprintf("; %d more (--html)", len(all)-n)
 		}
 		if len(line) < lineWidth || n <= max(len(own), 1) {
-			return protocol.Printable(line) + "."
+			return phrase.Printable(line) + "."
 		}
 	}
 	return ""

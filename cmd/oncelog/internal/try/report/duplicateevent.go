@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/conformance/junit"
+	"github.com/oncelog/oncelog/internal/junit"
 )
 
 // duplicateEventLines returns the result of the run with a duplicate event, and its advice. run may be nil.

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -108,7 +108,7 @@ func (m *mark) label() string {
 	if len(m.Keys) > 1 {
 		return fmt.Sprintf("%d records%s", len(m.Keys), m.how)
 	}
-	return protocol.Shorten(m.Keys[0], maxLabel) + m.how
+	return phrase.Shorten(m.Keys[0], maxLabel) + m.how
 }
 
 // marks returns the batches to highlight on a run's HTML page: for a record that is duplicated in a topic, the batches
@@ -131,9 +131,9 @@ func marks(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []
 				}
 			}
 		}
-		how := " twice in " + protocol.Shorten(f.Effect, maxLabel)
+		how := " twice in " + phrase.Shorten(f.Effect, maxLabel)
 		if f.Lost {
-			how = " not in " + protocol.Shorten(f.Effect, maxLabel)
+			how = " not in " + phrase.Shorten(f.Effect, maxLabel)
 		}
 		for _, key := range f.Keys {
 			copies := snap.Doubled[f.Effect][key]

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/conformance/junit"
+	"github.com/oncelog/oncelog/internal/junit"
 )
 
 // JUnit writes the result as JUnit XML: a suite for each output of the program, and a test for each run. A test fails

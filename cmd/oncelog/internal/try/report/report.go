@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/conformance/page"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/page"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -30,11 +30,11 @@ type htmlPage struct {
 // HTML writes the result as a self-contained page: the delivery guarantees with the simplest runs that prove them, then
 // all runs. story loads the request log of a run.
 func HTML(r *verdict.Result, w io.Writer, lines func(run int) ([]story.Line, error)) error {
-	name := protocol.Shorten(strings.Join(r.Settings.Program, " "), 80)
+	name := phrase.Shorten(strings.Join(r.Settings.Program, " "), 80)
 	p := &htmlPage{page.New(w, "Delivery guarantee of "+name, style), r, lines, map[int]bool{}}
 	took := time.Duration(r.Seconds) * time.Second
 	p.Put(`<p class="soft">%s · %s with a failure each · %v</p>`+"\n",
-		r.Began.Format("2006-01-02 15:04 MST"), protocol.Count(r.Runs, "run"), took.String())
+		r.Began.Format("2006-01-02 15:04 MST"), phrase.Count(r.Runs, "run"), took.String())
 	for i := range r.Effects {
 		if err := p.effect(&r.Effects[i]); err != nil {
 			return err

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/broker/console/page"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/console/page"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // PageFile is the name of a run's console page, a single file that needs no server.
@@ -29,11 +29,11 @@ func (e *NoPageError) Error() string { return "this run has no page: " + e.Why }
 
 // Shown is the data of a run's page, which saved/feed.js reads.
 type Shown struct {
-	Saved   string                `json:"saved"`
-	Finding finding               `json:"finding"`
-	State   *console.State        `json:"state"`
-	Events  []event.Event         `json:"events"`
-	Why     map[string]why.Answer `json:"why"` // by question
+	Saved   string                    `json:"saved"`
+	Finding finding                   `json:"finding"`
+	State   *console.State            `json:"state"`
+	Events  []event.Event             `json:"events"`
+	Why     map[string]explain.Answer `json:"why"` // by question
 }
 
 // WritePage writes the HTML page of run n of r into the run's directory, and returns the file's path. If again, the
@@ -91,18 +91,18 @@ func show(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []s
 	if slices.ContainsFunc(lines, func(l story.Line) bool { return l.Program > 1 }) {
 		NameStarts(events, starts)
 	}
-	s := &Shown{Saved: snap.Began.Format("2006-01-02 15:04"), State: snap.State, Events: events, Why: map[string]why.Answer{}}
+	s := &Shown{Saved: snap.Began.Format("2006-01-02 15:04"), State: snap.State, Events: events, Why: map[string]explain.Answer{}}
 	for _, a := range snap.Why {
 		s.Why[a.About] = a
 	}
-	maps.Copy(s.Why, why.AboutEvents(events))
+	maps.Copy(s.Why, explain.AboutEvents(events))
 	wrong := marks(r, run, snap, lines, events)
 	s.Finding = find(run, snap, lines, events, wrong)
 	for _, start := range starts {
 		s.Finding.Starts = max(s.Finding.Starts, start)
 	}
 	for _, m := range wrong {
-		a := why.Answer{About: m.batch.Question(), Text: m.String() + "." + m.note}
+		a := explain.Answer{About: m.batch.Question(), Text: m.String() + "." + m.note}
 		harm := judge.Doubled
 		if m.Lost {
 			harm = judge.Lost

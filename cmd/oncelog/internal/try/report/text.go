@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // WriteBadRecords prints to w, as text, how the program under test handled unreadable records: the outcome, its description and the advice.
@@ -33,7 +33,7 @@ func remarks(r *verdict.Result, e *verdict.Effect) (all []string) {
 		run := &r.Tried[e.ReorderedRun-1]
 		keys := run.Wrong(e.Name).Reordered
 		all = append(all, fmt.Sprintf("Order: in %s, the results of a key came in another order, such as those of %s in run %d: %s.",
-			protocol.Count(e.Reordered, "run"), story.ListOf(keys, len(keys)), run.N, run.What))
+			phrase.Count(e.Reordered, "run"), story.ListOf(keys, len(keys)), run.N, run.What))
 	}
 	for i := range r.Tried {
 		if why := r.Tried[i].Wrong(e.Name).DeadLetter; why != "" && r.Tried[i].Judged() {
@@ -45,7 +45,7 @@ func remarks(r *verdict.Result, e *verdict.Effect) (all []string) {
 		run := &r.Tried[e.AsideRun-1]
 		w := run.Wrong(e.Name)
 		all = append(all, fmt.Sprintf("Put aside: in %s, a record went to %s instead, such as %s in run %d: %s. That does not count as lost.",
-			protocol.Count(e.Aside, "run"), w.AsideIn, story.ListOf(w.Aside, len(w.Aside)), run.N, run.What))
+			phrase.Count(e.Aside, "run"), w.AsideIn, story.ListOf(w.Aside, len(w.Aside)), run.N, run.What))
 	}
 	return all
 }
@@ -77,7 +77,7 @@ func proofs(e *verdict.Effect) (runs []int) {
 // summary returns a phrase that states in how many runs records of the output were lost, duplicated or changed, or the
 // program stopped. of is the total number of runs.
 func summary(e *verdict.Effect, of int) string {
-	runs := protocol.Count(of, "run")
+	runs := phrase.Count(of, "run")
 	var parts []string
 	certain := e.Stops+e.Aborted+e.Differs == 0
 	lost := "records were lost"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/conformance/junit"
+	"github.com/oncelog/oncelog/internal/junit"
 )
 
 // transactionLines returns the result for input from transactions, and its causes unless the verdict already shows them.

@@ -105,7 +105,7 @@ type Location struct {
 }
 
 // InLine escapes the line breaks and control characters of a key or a value.
-func InLine(text string) string { return protocol.Printable(text) }
+func InLine(text string) string { return phrase.Printable(text) }
 
 // ListOf joins up to three names with commas, and appends "and N more" if the total n is larger.
 func ListOf(names []string, n int) string {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // RequireSituation checks that e, to which Apply has been applied, shows what the run's kind of failure needs. Otherwise a
@@ -73,7 +73,7 @@ func (r *Result) backlogGaps() (all []gap) {
 		return nil
 	case run.Unrepeatable:
 		return []gap{{fmt.Sprintf("a backlog (%d records give no repeatable result)", run.Failure.Records),
-			"No write was rejected amid a backlog, because " + protocol.Printable(run.Problem) + "."}}
+			"No write was rejected amid a backlog, because " + phrase.Printable(run.Problem) + "."}}
 	case !run.isEvidence():
 		return nil
 	}

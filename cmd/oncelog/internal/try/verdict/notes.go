@@ -8,8 +8,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // ResetAdvice returns advice on the flags that clear the given --effects source before each run.
@@ -38,7 +38,7 @@ func Notes(r *Result) (notes []string) {
 		if slices.ContainsFunc(r.Learned.Steps, isCall) {
 			text = "The requests to %s named no input record, so it has no verdict. oncelog does not read a compressed body."
 		}
-		notes = append(notes, fmt.Sprintf(text, protocol.Shorten(name, judge.MaxName)))
+		notes = append(notes, fmt.Sprintf(text, phrase.Shorten(name, judge.MaxName)))
 	}
 	notes = append(notes, r.singleNote()...)
 	if left := r.Learned.LeftOut; len(left) > 0 {
@@ -60,7 +60,7 @@ func Notes(r *Result) (notes []string) {
 			format = "In %s, the program made no progress for so long that it was restarted, such as in run %d (%s). " +
 				"Unless it was only waiting for a lock to expire, it went on only after a restart, and needs a health check."
 		}
-		notes = append(notes, fmt.Sprintf(format, protocol.Count(len(revived), "run"), revived[0].N, revived[0].What))
+		notes = append(notes, fmt.Sprintf(format, phrase.Count(len(revived), "run"), revived[0].N, revived[0].What))
 	}
 	notes = slices.Concat(notes, r.outcomeNote(Crashed), r.outcomeNote(Late))
 	if r.Untried > 0 {
@@ -101,7 +101,7 @@ func (r *Result) abortedNotes() (notes []string) {
 		if e.Uncommitted > 0 {
 			notes = append(notes, fmt.Sprintf("%s left records of aborted transactions in %s. "+
 				"Its readers must set isolation.level=read_committed.",
-				protocol.Count(e.Uncommitted, "run"), e.Name))
+				phrase.Count(e.Uncommitted, "run"), e.Name))
 		}
 	}
 	return notes
@@ -137,5 +137,5 @@ func (r *Result) outcomeNote(outcome Outcome) []string {
 	if outcome == Missed {
 		format = "%s did not have the planned failure, such as run %d (%s): %s."
 	}
-	return []string{fmt.Sprintf(format, protocol.Count(len(runs), "run"), runs[0].N, runs[0].What, runs[0].Problem)}
+	return []string{fmt.Sprintf(format, phrase.Count(len(runs), "run"), runs[0].N, runs[0].What, runs[0].Problem)}
 }

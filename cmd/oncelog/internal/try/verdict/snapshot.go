@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/broker/why"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/textfile"
+	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // A Snapshot is the state of the brokers at the end of a run: everything that the console's page shows and that is not
@@ -22,7 +22,7 @@ import (
 type Snapshot struct {
 	Began   time.Time                              `json:"began"` // Line.Ms counts from here
 	State   *console.State                         `json:"state,omitempty"`
-	Why     []why.Answer                           `json:"why,omitempty"`     // about batches
+	Why     []explain.Answer                       `json:"why,omitempty"`     // about batches
 	Doubled map[string]map[string][]story.Location `json:"doubled,omitempty"` // by output topic and key: where the results of a record are
 	Problem string                                 `json:"problem,omitempty"` // why the snapshot is incomplete
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol/textfile"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // Folder is the directory in which tries are stored, relative to oncelog's working directory.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // title holds the headline for each guarantee.
@@ -46,7 +46,7 @@ func (e *Effect) Verdict() string {
 
 // Shortfall returns a sentence that states how many of the planned failures were tried.
 func (r *Result) Shortfall() string {
-	return fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, protocol.Count(r.Planned, "failure"))
+	return fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, phrase.Count(r.Planned, "failure"))
 }
 
 // NeverTried returns sentences, each with a leading space, that list the kinds of failure without a run.

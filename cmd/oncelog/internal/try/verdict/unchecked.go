@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A gap is something that the verdict does not cover.
@@ -88,7 +88,7 @@ func (r *Result) Interrupted() bool { return r.CutShort && !r.OutOfTime }
 
 // untriedInBrief returns how many failures were not tried. It names the reason unless a note does.
 func (r *Result) untriedInBrief() string {
-	text := fmt.Sprintf("%d of %s", r.Untried, protocol.Count(r.Planned, "failure"))
+	text := fmt.Sprintf("%d of %s", r.Untried, phrase.Count(r.Planned, "failure"))
 	switch {
 	case r.Interrupted():
 		return text + " (interrupted)"
@@ -155,7 +155,7 @@ func (r *Result) timerGaps() []gap {
 	if len(runs) == 0 || !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost == 0 }) {
 		return nil
 	}
-	count := protocol.Count(len(runs), "run")
+	count := phrase.Count(len(runs), "run")
 	hint, advice := " (shorten the commit interval)", " "+IntervalAdvice(r.Learned.Client)
 	if r.Learned.CommitsLast && !r.Learned.CommitsLate { // It has no interval to speak of.
 		hint, advice = "", ""
@@ -177,7 +177,7 @@ func (r *Result) pauseGaps() []gap {
 			brief += triedInPart
 		}
 		return []gap{{brief, fmt.Sprintf("%d of %s for the session timeout did not happen."+open, r.LongPauses-tried,
-			protocol.Count(r.LongPauses, "pause"))}}
+			phrase.Count(r.LongPauses, "pause"))}}
 	case tried > 0 && pause < session:
 		return []gap{{fmt.Sprintf("a pause for the whole session timeout of %.0fs", session.Seconds()),
 			fmt.Sprintf("No pause lasted longer than %.0fs, but Kafka replaces the program only after %.0fs."+open,
@@ -223,7 +223,7 @@ func (r *Result) valueGaps() (all []gap) {
 	for i := range r.Learned.Yields {
 		y := &r.Learned.Yields[i]
 		if text := uncompared(&r.Settings, y, &r.Learned); text != "" {
-			all = append(all, gap{"some values in " + protocol.Shorten(y.Effect, judge.MaxName), text})
+			all = append(all, gap{"some values in " + phrase.Shorten(y.Effect, judge.MaxName), text})
 		}
 	}
 	return all

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // Keeps reports whether g is at least as strong as the expected guarantee.
@@ -87,7 +87,7 @@ func (r *Result) Unproven(expected Guarantee) string {
 
 // uncompared returns a sentence that explains which values of the output y were not compared, or "" if all were.
 func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
-	name := protocol.Shorten(y.Effect, judge.MaxName)
+	name := phrase.Shorten(y.Effect, judge.MaxName)
 	unstable := slices.DeleteFunc(slices.Clone(l.Unstable[y.Effect]), func(label string) bool { return strings.HasPrefix(label, "the name ") })
 	switch {
 	case y.IsEmpty():

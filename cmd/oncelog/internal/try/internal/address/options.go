@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // An option is name=value in a list of keywords, or in the query of a URL.

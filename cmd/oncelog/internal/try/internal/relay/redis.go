@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 // redisArray matches the first line of a command.

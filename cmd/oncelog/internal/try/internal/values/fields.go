@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/lazy"
+	"github.com/oncelog/oncelog/internal/lazy"
 )
 
 var (

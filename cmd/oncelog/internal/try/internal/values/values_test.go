@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oncelog/oncelog/protocol/testseed"
+	"github.com/oncelog/oncelog/internal/testing/testseed"
 )
 
 // texts parses a spec such as "a: one; two / b: three" into a map from each key to its list of results.

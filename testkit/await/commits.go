@@ -1,0 +1,148 @@
+package await
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/testkit/internal/progress"
+)
+
+// retryTime is how long a client may take to repeat a commit that has failed. It is longer than the first backoff of
+// common clients, and leaves a test time to end within Jest's default timeout of 5 s. It begins again when a producer
+// aborts or restarts.
+const retryTime = 2 * time.Second
+
+// A confirmation is a wait for the clients of a group or a transactional ID to learn that their commits have succeeded.
+type confirmation struct {
+	*Cluster
+	subject commits.Subject
+	topics  []string // of a group
+
+	last int64 // the number of the newest request at the first poll, or -1; later commits do not count, but retries do
+	open []commits.Unconfirmed
+	err  error // why the wait has ended early
+}
+
+// confirmCommits waits until the commits that the broker has stored have had a successful response, which a fault can
+// prevent. It calls Note for those that have had none, also at the timeout: the service may be correct, and only have a
+// longer timeout than the wait. It returns an error only if ctx is canceled.
+func (c *Cluster) confirmCommits(ctx context.Context, subject commits.Subject, topics []string) error {
+	w, err := c.awaitCommits(ctx, subject, topics)
+	if err == nil {
+		w.note()
+	}
+	return err
+}
+
+// awaitCommits is confirmCommits without the notes.
+func (c *Cluster) awaitCommits(ctx context.Context, subject commits.Subject, topics []string) (*confirmation, error) {
+	w := &confirmation{Cluster: c, subject: subject, topics: topics, last: -1}
+	if w.err = c.until(ctx, w.done, timeWasOver); errors.Is(w.err, context.Canceled) {
+		return nil, w.err
+	}
+	return w, nil
+}
+
+func timeWasOver(context.Context) string { return "the time was over" }
+
+// note calls Note for the commits that are unconfirmed at the end of the wait.
+func (w *confirmation) note() {
+	if w.err != nil && len(w.open) == 0 {
+		w.notef("could not check whether a fault has hit the last commit: %v", w.err)
+	}
+	var texts []string
+	for _, u := range w.open {
+		if text := w.text(u); len(texts) < maxNamed && !slices.Contains(texts, text) {
+			texts = append(texts, text)
+			w.notef("%s", text)
+		}
+	}
+}
+
+func (w *confirmation) done(ctx context.Context) (bool, error) {
+	report, err := w.report(ctx)
+	if err != nil {
+		return false, err
+	}
+	if w.last < 0 {
+		w.last = report.Last
+	}
+	w.open = slices.DeleteFunc(report.Commits, func(u commits.Unconfirmed) bool {
+		return u.First > w.last || u.Topic != "" && !slices.Contains(w.topics, u.Topic)
+	})
+	if ofMember := func(u commits.Unconfirmed) bool { return u.Member }; slices.ContainsFunc(w.open, ofMember) {
+		group, err := progress.Describe(ctx, w.Client, w.subject.Group)
+		if err != nil {
+			return false, err
+		}
+		if len(group.Members) == 0 { // not by member ID, which changes when a client joins again
+			w.open = slices.DeleteFunc(w.open, ofMember)
+		}
+	}
+	return !slices.ContainsFunc(w.open, func(u commits.Unconfirmed) bool {
+		if u.AnyGroup {
+			return false
+		}
+		return u.State == commits.Waiting || u.State == commits.Failed && u.Idle < retryTime ||
+			u.State == commits.Held && u.Due < timeLeft(ctx)
+	}), nil
+}
+
+// report returns the unconfirmed commits, from w.Faults or else from a fault proxy between the client and the brokers.
+func (w *confirmation) report(ctx context.Context) (commits.Report, error) {
+	if w.Faults != nil {
+		return commits.Of(w.Faults).Report(w.subject), nil
+	}
+	request := kmsg.NewPtrFindCoordinatorRequest()
+	request.CoordinatorKeys = []string{w.subject.Group}
+	if id := w.subject.TransactionalID; id != "" {
+		request.CoordinatorType, request.CoordinatorKeys = 1, []string{id}
+	}
+	response, err := request.RequestWith(ctx, w.Client)
+	if err != nil {
+		return commits.Report{}, err
+	}
+	if len(response.Coordinators) != 1 {
+		return commits.Report{}, fmt.Errorf("the broker has named %d coordinators instead of 1", len(response.Coordinators))
+	}
+	if err := kerr.ErrorForCode(response.Coordinators[0].ErrorCode); err != nil {
+		return commits.Report{}, err
+	}
+	return commits.Read(&response.Coordinators[0].UnknownTags)
+}
+
+// text returns the note about a commit that is unconfirmed at the end of the wait.
+func (w *confirmation) text(u commits.Unconfirmed) string {
+	request := fmt.Sprintf("its %s request", u.API)
+	if u.Rule.ID != "" {
+		request += fmt.Sprintf(", which rule %s (%s) has hit", u.Rule.ID, fault.Act(u.Rule.Act).Name())
+	}
+	const unchecked = "If it does its work again later, the test does not see that"
+	advice := ""
+	if w.subject.Group != "" {
+		advice = ": write one more input record, and wait again"
+	}
+	if u.AnyGroup {
+		return fmt.Sprintf("client %s may not know the outcome of %s. The wait has seen no offsets of %s in that transaction, "+
+			"and has not waited for it. If it belongs to your service, wait for the transaction too", u.Client, request, w.subject.Group)
+	}
+	switch u.State {
+	case commits.Held:
+		return fmt.Sprintf("rule %s (%s) still holds a Produce request of client %s. If that stores duplicates, the test does not see them",
+			u.Rule.ID, fault.Act(u.Rule.Act).Name(), u.Client)
+	case commits.Waiting:
+		return fmt.Sprintf("client %s is still waiting for the response to %s. The test does not see how it reacts: "+
+			"give the client a shorter timeout than the wait", u.Client, request)
+	case commits.Late:
+		return fmt.Sprintf("client %s may have given up before it got the late response to %s. %s%s", u.Client, request, unchecked, advice)
+	}
+	return fmt.Sprintf("client %s has seen a failure of %s, and has not repeated it with success. %s%s", u.Client, request, unchecked, advice)
+}

@@ -1,0 +1,255 @@
+package await_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/testkit/await"
+)
+
+// expect checks that wait succeeds after the given time, with notes that contain note, or with none if that is "".
+func (n *notebook) expect(after time.Duration, note string, wait func(context.Context) error) {
+	n.Helper()
+	ctx, cancel := context.WithTimeout(n.Context(), 5*time.Second)
+	defer cancel()
+	began := time.Now()
+	err := wait(ctx)
+	took, notes := time.Since(began), n.take()
+	if err != nil || took < after || took > after+100*time.Millisecond || !strings.Contains(notes, note) || note == "" && notes != "" {
+		n.Errorf("%v after %v with the notes %q; want success after %v with %q", err, took, notes, after, note)
+	}
+}
+
+func (s stage) waitFor(group string) func(context.Context) error {
+	return func(ctx context.Context) error { return s.server.WaitFor(ctx, group, "orders") }
+}
+
+// commitOnce commits offset 1 of orders for billing, in the background and without retries, and ignores the result.
+func (s stage) commitOnce(after time.Duration) {
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("orders", 0, 1, -1)
+	admin := kadm.NewClient(s.client(kgo.RequestRetries(0)))
+	s.after(after, func() { _, _ = admin.CommitOffsets(s.Context(), "billing", offsets) })
+	synctest.Wait()
+}
+
+func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
+	t.Parallel()
+	const never, unrepeated = 0, "has not repeated"
+	for _, c := range []struct {
+		rule        string
+		retry, ends time.Duration
+		note        string
+	}{
+		{"lose-answer", time.Second, time.Second, ""},
+		{"lose-answer", never, 2 * time.Second, "client kgo has seen a failure of its OffsetCommit request, which rule 1 (lose-response) has hit"},
+		{"lose-answer times=2", time.Second, 3 * time.Second, unrepeated},
+		{"lose-answer then=hang", 3 * time.Second, 3 * time.Second, ""},
+		{"lose-answer then=hang", never, 4500 * time.Millisecond, "is still waiting for the response"},
+		{"close at=answer", time.Second, time.Second, ""},
+		{"error at=answer code=REBALANCE_IN_PROGRESS", never, 2 * time.Second, unrepeated},
+		{"delay at=answer for=200ms", never, 200 * time.Millisecond, "may have given up"},
+		{"delay at=answer for=1s", never, time.Second, "may have given up"},
+		{"delay at=answer for=1s times=all", 500 * time.Millisecond, time.Second, "may have given up"},
+		{"duplicate", never, 0, ""},
+	} {
+		for _, throughProxy := range []bool{false, true} {
+			t.Run(fmt.Sprint(c.rule, ",", c.retry, ",", throughProxy), func(t *testing.T) {
+				onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+					s.produce(s.client(), 1)
+					s.commit("other", 1)
+					s.server.Fault(s.T, c.rule+" api=OffsetCommit")
+					s.commitOnce(0)
+					if c.retry != never {
+						s.commitOnce(c.retry)
+					}
+					wait, ends := s.waitFor("billing"), max(c.ends, inputTime) // it is the second wait for this input
+					if throughProxy {                                          // as oncelog wait does
+						cluster := await.Cluster{Client: s.client(kgo.ClientID(await.ClientID)), Note: func(text string) { notes.Log(text) }}
+						wait = func(ctx context.Context) error { return cluster.Group(ctx, "billing", "orders") }
+						ends = c.ends
+					}
+					notes.expect(0, "", s.waitFor("other"))
+					notes.expect(ends, c.note, wait)
+				})
+			})
+		}
+	}
+}
+
+func TestACommitThatTheBrokerHasNotSeenDoesNotDelayAWait(t *testing.T) {
+	t.Parallel()
+	for _, rule := range []string{"hold", "drop", "error code=REBALANCE_IN_PROGRESS"} {
+		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+			s.produce(s.client(), 1)
+			s.commit("billing", 1)
+			s.server.Fault(s.T, rule+" api=OffsetCommit")
+			s.commitOnce(0)
+			notes.expect(0, "", s.waitFor("billing"))
+		})
+	}
+}
+
+func TestAWaitEndsWhenTheClientHasLeft(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.produce(s.client(), 1)
+		member := s.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+		s.server.Fault(s.T, "error api=OffsetCommit at=answer code=OFFSET_METADATA_TOO_LARGE")
+		if member.CommitRecords(s.Context(), member.PollFetches(s.Context()).Records()...) == nil {
+			s.Fatal("the commit has succeeded")
+		}
+		s.after(time.Second, member.LeaveGroup)
+		notes.expect(time.Second, "", s.waitFor("billing"))
+	})
+}
+
+func TestAWaitLastsUntilAShareConsumerHasItsResponse(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		fromStart := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		fromStart.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
+		}}
+		if _, err := fromStart.RequestWith(s.Context(), s.client()); err != nil {
+			s.Fatal(err)
+		}
+		s.produce(s.client(), 1)
+		s.server.Fault(s.T, "error acknowledges=yes at=answer code=INVALID_RECORD_STATE")
+		member := s.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"))
+		member.PollFetches(s.Context())
+		member.MarkAcks(kgo.AckAccept)
+		if err := member.FlushAcks(s.Context()); err != nil {
+			s.Fatal(err)
+		}
+		notes.expect(2*time.Second, "has not repeated", s.waitFor("workers"))
+	})
+}
+
+// The rule is added after the last step before EndTxn, so the proxy cannot know whose offsets the transaction has.
+func TestWaitsLastUntilEndTxnHasItsResponse(t *testing.T) {
+	t.Parallel()
+	for version := int16(1); version <= 2; version++ {
+		onNotedStage(t, transactionVersion(version), func(s stage, notes *notebook) {
+			producer := s.transaction("pay", 1)
+			s.commit("billing", 1)
+			s.server.Fault(s.T, "error api=EndTxn at=answer code=INVALID_TXN_STATE")
+			if producer.EndTransaction(s.Context(), kgo.TryCommit) == nil {
+				s.Fatal("the commit has succeeded")
+			}
+			notes.expect(2*time.Second, "its EndTxn request", s.waitForOutcome(true))
+			notes.expect(0, "its EndTxn request", s.waitFor("billing"))
+			if err := s.server.Reset(s.Context()); err != nil {
+				s.Fatal(err)
+			}
+			s.produce(s.client(kgo.AllowAutoTopicCreation()), 1)
+			s.commit("billing", 1)
+			notes.expect(0, "", s.waitFor("billing"))
+		})
+	}
+}
+
+func (s stage) waitForOutcome(want bool) func(context.Context) error {
+	return func(ctx context.Context) error {
+		committed, err := s.server.WaitForTransaction(ctx, "pay")
+		if committed != want {
+			s.Errorf("committed is %v, want %v", committed, want)
+		}
+		return err
+	}
+}
+
+// A fault of a transaction needs no txid=, and passes over requests without one.
+func TestTheBrokersOwnErrorDoesNotDelayAWait(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		producer := s.transaction("pay", 1)
+		s.server.Fault(s.T, "bump-epoch api=Produce,EndTxn")
+		s.produce(s.client(), 1)
+		if producer.EndTransaction(s.Context(), kgo.TryCommit) == nil {
+			s.Fatal("a fenced producer has committed")
+		}
+		notes.expect(0, "", s.waitForOutcome(false))
+	})
+}
+
+func TestAWaitLastsUntilALateDuplicateIsStored(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		after, ends time.Duration
+		options     []kgo.Opt
+		note, keys  string
+	}{
+		{time.Second, time.Second, []kgo.Opt{kgo.DisableIdempotentWrite()}, "", "00"},
+		{time.Minute, 0, []kgo.Opt{kgo.DisableIdempotentWrite()}, "still holds a Produce request", "0"},
+		{time.Second, 0, nil, "", "0"},
+	} {
+		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+			s.commit("billing", 1)
+			s.server.Fault(s.T, fmt.Sprint("duplicate api=Produce after=", c.after))
+			s.produce(s.client(c.options...), 1)
+			notes.expect(c.ends, c.note, s.waitFor("billing"))
+			if keys := s.keys("orders", 0); keys != c.keys {
+				s.Errorf("the keys are %q, want %q", keys, c.keys)
+			}
+			s.after(c.after+time.Second, func() {}) // the fault must happen before the test ends
+		})
+	}
+}
+
+func TestACheckOfNothingHasANote(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.commit("billing", 0)
+		left := func(group string) func(context.Context) error {
+			return func(ctx context.Context) error { return s.server.WaitForMembers(ctx, group, 0) }
+		}
+		notes.expect(inputTime, "group biling does not exist; did you mean billing?", s.waitFor("biling"))
+		notes.expect(inputTime, "orders has no committed records; flush", s.waitFor("billing"))
+		notes.expect(0, "group biling does not exist", left("biling"))
+		notes.expect(0, "", left("billing"))
+		notes.expect(0, "topic order does not exist; did you mean orders?", s.read("order", 0, ""))
+		notes.expect(0, "", s.read("orders", 0, ""))
+	})
+}
+
+func TestAWaitGoesOnWhenTheServiceRewinds(t *testing.T) {
+	t.Parallel()
+	for _, catchesUp := range []bool{true, false} {
+		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+			s.produce(s.client(), 1)
+			s.commit("other", 1)
+			s.server.Fault(s.T, "lose-answer api=OffsetCommit")
+			s.commitOnce(0)
+			s.after(300*time.Millisecond, func() { s.commit("billing", 0) })
+			if catchesUp {
+				s.commitOnce(3 * time.Second)
+				notes.expect(3*time.Second, "", s.waitFor("billing"))
+			} else if missing := s.hasRead("billing"); !strings.Contains(missing, "has committed 0 of 1") {
+				s.Errorf("got %q, want that a record is missing", missing)
+			}
+		})
+	}
+}
+
+func TestAnUnrelatedTransactionDoesNotDelayAWait(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.server.Fault(s.T, "lose-answer then=hang api=EndTxn")
+		producer := s.transaction("pay", 1)
+		s.commit("billing", 1)
+		s.after(0, func() { s.end(producer, kgo.TryCommit) })
+		synctest.Wait()
+		notes.expect(0, "has seen no offsets of billing", s.waitFor("billing"))
+	})
+}

@@ -1,0 +1,64 @@
+package await
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+)
+
+// GroupStatus returns one line on what a group is waiting for now, or that nothing is left for it to read, by the rules of Group.
+// It does not wait. topic selects one of the group's topics, unless it is empty. lags reports whether the group's offset differs
+// from the end of a log.
+func (c *Cluster) GroupStatus(ctx context.Context, group, topic string) (text string, lags bool, err error) {
+	d, err := c.examiner(ctx).Group(ctx, group, topic)
+	if err != nil {
+		return "", false, err
+	}
+	if !d.Exists {
+		return "", false, &MissingError{d.Text()}
+	}
+	return oneLine(d.Text()), d.Lags, nil
+}
+
+func (c *Cluster) examiner(ctx context.Context) *diagnosis.Examiner {
+	return diagnosis.NewExaminer(c.Client, c.history(ctx))
+}
+
+// history returns the history of the brokers' events, which is empty without them.
+func (c *Cluster) history(ctx context.Context) *history.History {
+	var events []event.Event
+	if c.Events != nil {
+		ctx, release := withDefaultTimeout(ctx)
+		defer release()
+		ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // many causes need no events
+		defer cancel()
+		events = c.Events(ctx)
+	}
+	return history.New(events)
+}
+
+// noSuchTopic returns a message that the topic does not exist, which suggests a similar name if the cluster has one.
+func (c *Cluster) noSuchTopic(ctx context.Context, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, stallTime)
+	defer cancel()
+	topics, err := kadm.NewClient(c.Client).ListTopics(ctx)
+	if err != nil {
+		topics = nil // the message works without a suggestion
+	}
+	return phrase.NoSuch("topic", name, topics.Names())
+}
+
+func (c *Cluster) noSuchGroup(ctx context.Context, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, stallTime) // a suggestion is not worth waiting for a paused broker
+	defer cancel()
+	groups, err := kadm.NewClient(c.Client).ListGroups(ctx)
+	if err != nil {
+		groups = nil
+	}
+	return phrase.NoSuch("group", name, groups.Groups())
+}

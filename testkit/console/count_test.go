@@ -1,0 +1,106 @@
+package console_test
+
+import (
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/testkit/console"
+)
+
+func countOf(t *testing.T, page http.Handler) (count, offsets int64) {
+	t.Helper()
+	topic := fetchJSON[console.TopicOverview](t, page, "/api/topic?name=orders")
+	return topic.Count, topic.Records
+}
+
+func deleteBefore(t *testing.T, client *kgo.Client, offset int64) {
+	t.Helper()
+	before := kadm.Offsets{}
+	before.AddOffset("orders", 0, offset, -1)
+	deleted, err := kadm.NewClient(client).DeleteRecords(t.Context(), before)
+	succeed(t, errors.Join(err, deleted.Error()))
+}
+
+func TestTheCountOmitsMarkersAndDeletedRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		succeed(t, r.broker.EnsureTopic(t.Context(), "orders", 2))
+		admin, shop := connect(t, r.client(kgo.ProducerLinger(time.Second))...), connect(t, r.client(kgo.TransactionalID("shop"))...)
+		check := func(what string, want int64, exactLag bool) {
+			t.Helper()
+			if count, _ := countOf(t, r.page); count != want {
+				t.Errorf("%s: the count is %d, want %d", what, count, want)
+			}
+			if g := fetchJSON[console.GroupOverview](t, r.page, "/api/group?name=g"); g.ExactLag != exactLag {
+				t.Errorf("%s: %+v, want ExactLag %v", what, g, exactLag)
+			}
+		}
+		commitAt(t, admin, "g", 0, 0)
+		check("without records", 0, false)
+		oneBatch := []*kgo.Record{{Topic: "orders"}, {Topic: "orders"}, {Topic: "orders"}}
+		succeed(t, admin.ProduceSync(t.Context(), oneBatch...).FirstErr())
+		writeTo(t, admin, 1, 1)
+		check("without transactions", 4, true)
+		deleteBefore(t, admin, 2)
+		check("after a deletion inside a batch", 2, true)
+		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
+			succeed(t, shop.BeginTransaction())
+			writeTo(t, shop, 0, 2)
+			succeed(t, shop.EndTransaction(t.Context(), end))
+		}
+		check("with markers and aborted records", 6, false)
+	})
+}
+
+// Compaction removes records without moving the start or the end of the log.
+func TestTheCountFollowsCompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		client := connect(t, r.client()...)
+		settings := map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("60000"), "min.compaction.lag.ms": new("600000")}
+		_, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, settings, "orders")
+		succeed(t, err)
+		for _, key := range []string{"a", "a", "a", "b"} {
+			time.Sleep(61 * time.Second) // for a new segment
+			succeed(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte(key), Value: []byte("v")}).FirstErr())
+		}
+		if count, offsets := countOf(t, r.page); count != 4 || offsets != 4 {
+			t.Fatalf("before compaction: %d records in %d offsets, want 4 in 4", count, offsets)
+		}
+		time.Sleep(20 * time.Minute)
+		if count, offsets := countOf(t, r.page); count != 2 || offsets != 4 {
+			t.Errorf("after compaction: %d records in %d offsets, want 2 in 4", count, offsets)
+		}
+	})
+}
+
+func TestLargeLogsAndOtherBrokersAreNotCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		client := connect(t, r.client()...)
+		writeTo(t, client, 0, 1)
+		outside := console.New(console.Config{Client: r.client()})
+		defer outside.Close()
+		if count, offsets := countOf(t, outside); count != -1 || offsets != 1 {
+			t.Errorf("from another process: the count is %d for %d offsets, want -1 for 1", count, offsets)
+		}
+		value := make([]byte, 900_000)
+		_, err := rand.NewChaCha8([32]byte{}).Read(value) // so that it is not compressed
+		succeed(t, err)
+		for _, want := range []int64{6, -1} {
+			for range 5 {
+				succeed(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: value}).FirstErr())
+			}
+			if count, offsets := countOf(t, r.page); count != want {
+				t.Errorf("the count is %d for %d offsets, want %d", count, offsets, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,145 @@
+package explain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/history"
+)
+
+// duplicates returns an explanation for each range of copies or of suspicious equal records whose write satisfies wanted.
+func (a *Audit) duplicates(wanted func(*event.Event) bool, limit int) (found []Explanation) {
+	newest := slices.SortedStableFunc(slices.Values(a.Copies), func(c, d Copy) int { return d.later.Compare(c.later) })
+	count := map[Problem]int{}
+	for _, c := range newest {
+		problem := Duplicated
+		if !c.proven() {
+			problem = Equal
+		}
+		if count[problem] == limit || !wanted(c.later.Event) {
+			continue
+		}
+		count[problem]++
+		x := aboutBatch(problem, c.Cause, c.later, c.earlier, c.later, c.evidence)
+		x.Batch.Offset, x.Batch.LastOffset = c.Second, c.Second+c.Count-1
+		x.Do, x.copy = c.advice(), &c
+		found = append(found, x)
+	}
+	return found
+}
+
+// advice returns the advice for a copy that the audit has found.
+func (c *Copy) advice() string {
+	switch first, second := c.earlier, c.later; {
+	case c.Cause == Reconnected && c.followsFault():
+		return ifResentOrRetried
+	case second.ProducerID < 0 || c.Cause == Forgotten || c.Cause == NewProducer:
+		return c.Cause.Do()
+	case c.Cause == Delayed && !c.repeatsTransaction:
+		return ifResent
+	case first.TransactionalID != "":
+		return CommitRepeated.Do()
+	case first.ProducerID != second.ProducerID:
+		return "idempotence cannot prevent a duplicate from a new producer: " + ownKeys
+	case first.ProducerEpoch != second.ProducerEpoch:
+		return "the producer sent it again in a new epoch, as some do after a record has timed out. " +
+			"Let it retry for longer (delivery.timeout.ms), and " + ownKeys
+	}
+	return ownKeys
+}
+
+// losses returns an explanation for each batch that satisfies wanted, and that was dropped on its way and is not known to be stored,
+// or that was wrongly taken for a retry. It includes the transactions that lack records.
+func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
+	listed := map[string]bool{} // a client can send the same records many times in vain
+	for _, one := range a.attempts {
+		records, before := fmt.Sprintf("%q %q %x", one.Client, one.Topic, one.Records), len(found)
+		switch {
+		case one.fate == fateStored || !wanted(one.Event.Event):
+		case one.isMistaken(): // the sentence of its own event repeats the broker's mistake
+			found = append(found, aboutBatch(Lost, ReusedID, one.Event, one.write))
+		case one.Result == history.Rejected: // the client got an error, which is explained as a rejection
+		case one.Records != nil && listed[records]:
+		case one.fate == fateOtherHeaders:
+			x := aboutBatch(Unknown, NeverArrived, one.Event, one.Event, one.write)
+			if one.Result == history.TakenForRetry {
+				x = aboutBatch(Unknown, ReusedID, one.Event, one.write)
+			}
+			x.Records, x.Do = one.fate.text(one.write), ifSameRecords
+			found = append(found, x)
+		case one.Result != history.Dropped:
+		case one.fate == fateMissing:
+			x := aboutBatch(Lost, NeverArrived, one.Event, one.Event)
+			if a.mayStillRetry(one.Attempt) {
+				x.Do = ifStillRetrying + x.Do
+			}
+			found = append(found, x)
+		default:
+			x := aboutBatch(Unknown, NeverArrived, one.Event, one.Event)
+			x.Do = "look for the records with oncelog find: the events and the log no longer show whether the client sent them again"
+			found = append(found, x)
+		}
+		listed[records] = listed[records] || len(found) > before
+	}
+	return append(found, a.partials(wanted)...)
+}
+
+// isMistaken reports whether the broker took the batch for a retry, although it was none.
+func (a *attempt) isMistaken() bool {
+	return a.Result == history.TakenForRetry && a.fate == fateMissing
+}
+
+// amend adds to the explanation of a rejected request what the logs and the cluster show: whether its records were stored by
+// another request, and whether a retry can succeed.
+func (a *Audit) amend(x *Explanation) {
+	r := x.rejection
+	if x.Cause == NotAdded || x.Cause == NothingOpen {
+		for _, t := range a.history.Transactions {
+			if cause, evidence := lateEnd(t); slices.Contains(evidence, r.Event) {
+				x.Cause, x.Do = cause, cause.Do()
+			}
+		}
+	}
+	stored := a.nameFate(x)
+	if r.Aborted != nil {
+		a.nameAborted(x, r.Aborted)
+	}
+	for _, o := range a.outages {
+		if !stored && o.explains(r) {
+			x.Cause, x.Do = NoMajority, o.advice()
+		}
+	}
+}
+
+// fatesOf returns the fates of the batches of a rejection, and the newest write that has stored any of them.
+func (a *Audit) fatesOf(r *history.Rejection) (fates map[fate]bool, write *history.Event) {
+	fates = map[fate]bool{}
+	for _, one := range a.attempts {
+		if !one.Is(r.Event) {
+			continue
+		}
+		fates[one.fate] = true
+		if one.write.After(write) {
+			write = one.write
+		}
+	}
+	return fates, write
+}
+
+// nameFate sets x.Records if the rejected request had records, and reports whether another request has stored them.
+func (a *Audit) nameFate(x *Explanation) (stored bool) {
+	fates, write := a.fatesOf(x.rejection)
+	if len(fates) == 0 {
+		return false
+	}
+	worst := slices.Max(slices.Collect(maps.Keys(fates)))
+	x.Records, x.mayBeLoss = worst.text(write), fates[fateMissing] || fates[fateOtherHeaders]
+	if worst == fateMissing && x.Cause == RepeatedLate {
+		x.Cause, x.Do = ReusedID, ReusedID.Do()
+	} else if worst < fateUnknown && x.Cause == Overtaken {
+		x.Do = "check whether the order of the records matters: later ones were stored first"
+	}
+	return worst == fateStored
+}

@@ -1,5 +1,0 @@
-package commits
-
-type Holder struct {
-	_ [0]func()
-}

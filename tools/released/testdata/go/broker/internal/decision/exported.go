@@ -1,5 +1,0 @@
-package decision
-
-type Holder struct {
-	_ struct{}
-}

@@ -1,5 +1,0 @@
-package lazy
-
-import regexp "regexp"
-
-func Regexp(expression string) func() *regexp.Regexp { panic(0) }
