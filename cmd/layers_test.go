@@ -95,17 +95,17 @@ var layers = map[string][]string{
 		[]string{"protocol", "testkit/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/internal/try/verdict"}),
 
 	// The analysis behind oncelog why.
-	"testkit/history":           {"protocol", "txn", "broker/fault", "testkit/history"},
+	"testkit/internal/history":  {"protocol", "txn", "broker/fault", "testkit/internal/history"},
 	"broker/internal/decision":  {"protocol", "internal/commits"},
 	"testkit/internal/progress": {"protocol", "testkit/logread", "internal/fetching"},
 	"testkit/internal/diagnosis": {
 		"broker/fault", "broker/internal/decision",
-		"protocol", "testkit/logread", "internal/fetching", "testkit/history", "testkit/internal/progress",
+		"protocol", "testkit/logread", "internal/fetching", "testkit/internal/history", "testkit/internal/progress",
 		"testkit/internal/readers", "testkit/internal/account", "protocol/connfail", "internal/leaders",
 	},
-	"testkit/internal/account": {"protocol", "testkit/logread", "testkit/history", "testkit/internal/readers"},
+	"testkit/internal/account": {"protocol", "testkit/logread", "testkit/internal/history", "testkit/internal/readers"},
 
-	"testkit/internal/readers": {"protocol", "testkit/logread", "testkit/history"},
+	"testkit/internal/readers": {"protocol", "testkit/logread", "testkit/internal/history"},
 	"testkit/explain": {
 		"protocol", "replication", "txn", "testkit/await", "testkit/console", "broker/fault", "testkit/logread", "broker/internal",
 		"internal/leaders",

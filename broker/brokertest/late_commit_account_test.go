@@ -9,9 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/explain"
-	"github.com/oncelog/oncelog/testkit/history"
 )
 
 // explanation returns what a test prints that fails now, and the problems that oncelog why lists.
@@ -87,18 +85,5 @@ func TestATransactionalCommitThatIsStoredLateCountsAsStored(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		brief, _ := s.explanation()
 		s.wantPhrases(brief, "committed offsets 1, 2 (pending), 3 (pending)", storedLate, "!rejected")
-
-		// The event of the late commit can follow that of the transaction's end.
-		events := s.Servers[0].Events().Kept()
-		for i, e := range events {
-			if e.Kind == event.Commit && e.Offset == 3 {
-				ended := event.Of(event.Transaction)
-				ended.TransactionalID, ended.State, ended.At = id, "CompleteAbort", e.At
-				all := history.New(append(events[:i:i], ended, e)).Transactions
-				if len(all) != 1 || len(all[0].Offsets) != 2 {
-					s.Errorf("the late commit has begun a transaction of its own: %d transactions", len(all))
-				}
-			}
-		}
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // This file has the rule for a rejected commit. Its records are aborted, and the program must write them again. Some programs

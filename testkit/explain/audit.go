@@ -16,7 +16,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol/record"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // duplicates returns an explanation for each range of copies or of suspicious equal records whose write satisfies wanted.

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // This file leaves out the mistakes that oncelog conformance and oncelog verify make on purpose.

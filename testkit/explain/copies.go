@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // This file has the rule for "this is a copy". A record is a copy of an earlier one if

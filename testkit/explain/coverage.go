@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/internal/library"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 	"github.com/oncelog/oncelog/testkit/logread"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // AboutEvents returns the answers about all events and requests, by their questions. A request is named by its first event.

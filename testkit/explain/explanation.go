@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // A Problem is the kind of failure that an Explanation is about.

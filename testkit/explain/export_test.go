@@ -2,7 +2,7 @@ package explain
 
 import (
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // Newest returns the newest problems of writes and requests. If a is nil, it uses the events alone.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // factsOf returns events as facts: oldest first, without duplicates and without nil.

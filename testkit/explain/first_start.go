@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // This file has the lines about clients that give up at the error of the Metadata request that creates their topic.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/console"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // markTime limits how long reading records delays a state of the page. The next state continues where it has stopped.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/internal/shell"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // An OpenTransaction is a transaction that is open on one partition. It hangs if no coordinator will end it (KIP-664).

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // partials returns an explanation for each transaction that has ended without a part of its records, and satisfies wanted.

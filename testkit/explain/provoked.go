@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/internal/checkers"
 	"github.com/oncelog/oncelog/protocol/connfail"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // This file lists the errors that oncelog conformance and oncelog verify get from a healthy broker. All others are shown. So a new case

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/testkit/console"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // A groupReading describes a group's progress relative to a record.

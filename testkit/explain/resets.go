@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // AfterReset is the cause of an error for something that a reset has deleted.

@@ -23,7 +23,7 @@ import (
 	"github.com/oncelog/oncelog/internal/testing/testseed"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/explain"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // A consumer polls all the time, and counts the records that it gets. It commits only when the test does.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/account"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // StrictText returns the lines that end the text of a test which has failed in the strict mode. events may be nil.

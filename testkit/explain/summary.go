@@ -15,8 +15,8 @@ import (
 
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/account"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // A Summary explains at most maxRejections requests with one error code, and maxRanges problems of consumers.

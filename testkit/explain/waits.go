@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // This file finds the waits that timestamps do not show. Some libraries, such as KafkaJS, set the timestamp when a request leaves:

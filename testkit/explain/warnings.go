@@ -9,8 +9,8 @@ import (
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/connfail"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 )
 

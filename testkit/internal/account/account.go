@@ -24,7 +24,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 	"github.com/oncelog/oncelog/testkit/logread"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // beginAtLastDeletion moves the start of the period to the last reset or clear. It returns a line if that leaves out records.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // findDeletions sets p.deleted and p.deletedDeliveries. The brokers drop the history of fetches of a topic that is deleted.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 )
 

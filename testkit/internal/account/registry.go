@@ -7,7 +7,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // registryLines returns a line for each subject or schema id about which the registry has refused a request, or whose absence has

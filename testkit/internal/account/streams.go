@@ -6,7 +6,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // strictBehaviors has the behaviors of the strict mode. Those that client libraries do not hide from a program come first.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/internal/fetching"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 )

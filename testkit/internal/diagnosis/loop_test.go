@@ -13,8 +13,8 @@ import (
 
 	"github.com/oncelog/oncelog/internal/testing/sweep"
 	"github.com/oncelog/oncelog/internal/testing/testseed"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 func TestALoopIsFoundUntilTheGroupCommitsPastIt(t *testing.T) {

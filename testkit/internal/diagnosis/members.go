@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/internal/library"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 )

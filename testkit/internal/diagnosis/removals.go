@@ -7,7 +7,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
 )

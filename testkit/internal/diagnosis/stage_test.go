@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/await"
-	"github.com/oncelog/oncelog/testkit/history"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // A stage is a broker in virtual time, whose topic orders has one partition with nine records.

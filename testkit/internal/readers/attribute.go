@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 

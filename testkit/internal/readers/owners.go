@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 

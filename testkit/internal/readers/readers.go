@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 

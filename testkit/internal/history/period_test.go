@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/history"
+	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
 // On a busy machine, the event of a fault gets its time well after its duration was measured.
