@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,7 +54,7 @@ because a check was given up; in that case the directory is kept.`,
 	flags := cmd.Flags()
 	durationOn(flags, &f.time, "how long faults go on; each comes at least once")
 	flags.Uint64Var(&f.seed, "seed", 0, "seed for what clients and faults do; 0 chooses one and prints it")
-	flags.StringVar(&f.dir, "dir", "", "directory for the run (default: a temporary one)")
+	flags.StringVar(&f.dir, "dir", "", "new or empty directory for the run (default: a temporary one)")
 	flags.BoolVar(&f.keep, "keep", false, "keep the directory even if the run passes")
 	flags.IntVar(&f.transactors, "transactors", 12, "how many additional transactional producers")
 	flags.IntVar(&f.least.Transactions, "min-txns", 0, "exit with code 4 if fewer transactions ended")
@@ -110,7 +109,7 @@ const ChaosSettle = 15 * time.Second
 // chaosClientFaults configures the faults that clients suffer during a chaos run.
 var chaosClientFaults = verify.Mishaps{Lifetime: 8 * time.Second, Zombies: 0.02, Late: 0.05, Lost: 0.005}
 
-func chaos(ctx context.Context, a *cli.App, f *chaosFlags) (err error) {
+func chaos(ctx context.Context, a *cli.App, f *chaosFlags) error {
 	if f.moves {
 		f.faults = append(f.faults, nemesis.Moves()...)
 	}
@@ -126,14 +125,11 @@ func chaos(ctx context.Context, a *cli.App, f *chaosFlags) (err error) {
 	for f.seed == 0 {
 		f.seed = rand.Uint64()
 	}
-	if f.dir == "" {
-		f.dir, err = os.MkdirTemp("", "oncelog-chaos-")
-	} else {
-		err = os.MkdirAll(f.dir, 0o700)
-	}
+	dir, err := openRunDir(f.dir)
 	if err != nil {
 		return err
 	}
+	f.dir = dir.path
 	fmt.Fprintf(a.Err, "seed %d, directory %s\n", f.seed, f.dir)
 	recorder := verify.NewRecorder()
 	rounds, skipped, err := chaosRun(ctx, a, f, recorder)
@@ -161,7 +157,7 @@ func chaos(ctx context.Context, a *cli.App, f *chaosFlags) (err error) {
 	if keep {
 		err = saveHistory(f.dir, history)
 	} else {
-		err = os.RemoveAll(f.dir)
+		err = dir.clean()
 	}
 	return errors.Join(err, reportVerdict(a, verdict, func(r *VerdictReport) {
 		r.Seed, r.Skipped, r.Replicas = f.seed, skipped, &replicas
@@ -219,7 +215,7 @@ func withBrokers(ctx context.Context, a *cli.App, dir string, settings map[strin
 	if err != nil {
 		return err
 	}
-	logs, err = logFiles(dir, chaosBrokerCount+1) // one more may be added
+	logs, err = logFiles(dir)
 	if err != nil {
 		return err
 	}
@@ -276,22 +272,4 @@ func (f *chaosFlags) floors(rounds int, skipped []string) verify.Floors {
 		delete(floors.Faults, name)
 	}
 	return floors
-}
-
-// logFiles opens the files 1.log, 2.log and so on in dir for appending, and returns them by broker id.
-func logFiles(dir string, brokers int) (map[int32]*os.File, error) {
-	files := make(map[int32]*os.File)
-	for i := range brokers {
-		id := int32(i + 1)
-		file, err := os.OpenFile(filepath.Join(dir, fmt.Sprintf("%d.log", id)), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-		if err != nil {
-			return nil, fmt.Errorf("the log of broker %d: %w", id, err)
-		}
-		files[id] = file
-	}
-	return files, nil
-}
-
-func saveHistory(dir string, history verify.History) error {
-	return writeFile(filepath.Join(dir, "history.jsonl"), history.Write)
 }

@@ -7,6 +7,7 @@
 //	verify_run.go            verify run
 //	verify_acks.go           compares what each level of acks loses
 //	chaos.go                 verify chaos
+//	chaos_dir.go             its directory
 //	chaos_members.go         adds and removes a broker during a chaos run
 //	chaos_replicas.go        compares the replicas after it
 //	bench.go                 oncelog bench
