@@ -48,7 +48,7 @@ func (s *Server) SendRecords(ctx context.Context, topic string, records ...Recor
 	if err != nil {
 		return err
 	}
-	return explainDenial(fixture.SendAndReport(ctx, &lines, rules, fixture.PlainReport{Events: s.Events().Sink(-1)}, s.reach()...))
+	return explainDenial(fixture.Send(ctx, &lines, rules, fixture.PlainReport{Events: s.Events().Sink(-1)}, s.reach()...))
 }
 
 func (r Record) fixtureLine(topic string) map[string]any {

@@ -13,7 +13,7 @@
 //	transaction.go  a transaction has ended
 //	commits.go      the client has had the response to its last commit, despite a fault
 //	failover.go     follows coordinators and leaders that fail
-//	status.go       what a group is waiting for, from package diagnosis
+//	status.go       the facts for the message of a timeout
 //	account.go      the facts that follow the message of a timeout, from package account
 //	handler.go      serves all of this by HTTP
 //

@@ -53,7 +53,7 @@ type handler struct {
 }
 
 // Handler returns an HTTP handler for the following requests. Each takes ?timeout=30s, which is also the default. reach
-// holds the options for connecting to the cluster; events may be nil.
+// holds the options for connecting to the cluster; events and faults may be nil (see Cluster).
 //
 //	GET /api/wait/group?group=billing&topic=orders    returns 204 once the group has read the topic; repeat topic= for several
 //	GET /api/wait/group?group=billing&members=2       returns 204 once the group has that many members, and they fetch
@@ -64,12 +64,7 @@ type handler struct {
 //
 // At the timeout, the status is 504, and the error names the unmet condition. The header Oncelog-Note carries the texts
 // of Cluster.Note.
-func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
-	return HandlerWithFaults(reach, events, nil)
-}
-
-// HandlerWithFaults is like Handler, for a reach that bypasses a fault proxy with the given rules; see Cluster.Faults.
-func HandlerWithFaults(reach []kgo.Opt, events *event.Ring, faults *fault.Set) http.Handler {
+func Handler(reach []kgo.Opt, events *event.Ring, faults *fault.Set) http.Handler {
 	h := &handler{reach: reach, events: events, faults: faults, slots: make(chan struct{}, maxWaits)}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/wait/group", h.serve(waitForGroup))

@@ -11,20 +11,6 @@ import (
 	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
-// GroupStatus returns one line on what a group is waiting for now, or that nothing is left for it to read, by the rules of Group.
-// It does not wait. topic selects one of the group's topics, unless it is empty. lags reports whether the group's offset differs
-// from the end of a log.
-func (c *Cluster) GroupStatus(ctx context.Context, group, topic string) (text string, lags bool, err error) {
-	d, err := c.examiner(ctx).Group(ctx, group, topic)
-	if err != nil {
-		return "", false, err
-	}
-	if !d.Exists {
-		return "", false, &MissingError{d.Text()}
-	}
-	return oneLine(d.Text()), d.Lags, nil
-}
-
 func (c *Cluster) examiner(ctx context.Context) *diagnosis.Examiner {
 	return diagnosis.NewExaminer(c.Client, c.history(ctx))
 }

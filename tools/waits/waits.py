@@ -125,7 +125,7 @@ class Trial:
 
     kind: str
     consumers: Consumers
-    program: str | None  # None: it waits only by HTTP
+    program: str
     bootstrap: str
     page: str
 
@@ -143,7 +143,7 @@ class Trial:
     def wait(self, group: str, name: str, value: str, number: int) -> None:
         """Wait by HTTP in even rounds, and with the command in odd ones."""
         timeout = FIRST_TIMEOUT if (name, number) == ("members", 0) else TIMEOUT
-        if self.program is None or number % 2 == 0:
+        if number % 2 == 0:
             query = f"group={group}&{name}={value}&timeout={timeout}s"
             self.request(f"/api/wait/group?{query}")
             return
@@ -210,8 +210,7 @@ def check(
         assert broker.stdout
         banner = json.loads(broker.stdout.readline())
         page = urlsplit(banner["console"]).netloc
-        program = None if args.only_http else args.program
-        trial = Trial(kind, consumers, program, banner["bootstrap"], page)
+        trial = Trial(kind, consumers, args.program, banner["bootstrap"], page)
         rounds = range(args.starts)
         starts = repeat(kind, f"{args.starts} starts", rounds, trial.start_round)
         rounds = range(args.resets + 1)  # the consumer starts after the first one
@@ -231,11 +230,6 @@ def main() -> int:
     parser.add_argument("--starts", type=int, default=50)
     parser.add_argument("--resets", type=int, default=20)
     parser.add_argument("--busy", type=int, default=2, help="busy processes")
-    parser.add_argument(
-        "--only-http",
-        action="store_true",
-        help="for releases whose commands guess the port of the page",
-    )
     args = parser.parse_args()
     java = [*JAVA, "-cp", args.classpath]
     python = [sys.executable, str(HERE / "consumers.py")]

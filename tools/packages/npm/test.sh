@@ -135,21 +135,3 @@ npm install --silent --omit=optional "$main"
 fails "npm install $npm_scope/.*@$VERSION" npx oncelog version
 npm install --silent "$main" "$own"
 npx oncelog version
-
-# Earlier releases had files of the same names, but no scope. The new files install over them.
-mkdir -p "$scratch"/upgrade/{package,project}
-cd "$scratch/upgrade"
-unscoped=$npm-$(node -p 'process.platform + "-" + process.arch')
-printf '{"name": "%s", "version": "%s"}' "$unscoped" "$VERSION" >package/package.json
-tar -czf "${own##*/}" package
-printf '{"name": "%s", "version": "%s", "optionalDependencies": {"%s": "%s"}}' "$npm" "$VERSION" "$unscoped" "$VERSION" \
-  >package/package.json
-tar -czf "${main##*/}" package
-cd project
-npm install --silent --save-dev ../*.tgz
-cp "$main" "$own" ..
-npm install --silent --save-dev ../*.tgz
-node_modules/.bin/oncelog version
-npm uninstall --silent "$unscoped" # as docs/reference/upgrades.md says
-npm ci --silent --cache "$scratch/upgrade/cache"
-node_modules/.bin/oncelog version

@@ -30,7 +30,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	}
 	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
-	config.Wait = await.HandlerWithFaults(config.Client, config.Events, &c.rules)
+	config.Wait = await.Handler(config.Client, config.Events, &c.rules)
 	explain.Attach(&config)
 	if c.IsStrict() {
 		explain.AttachStrict(&config)

@@ -48,5 +48,5 @@ func (c *Cluster) sendAlone(running iomutex.Mutex, w http.ResponseWriter, r *htt
 	defer running.Unlock()
 	limitReading(w)
 	report := fixture.PlainReport{Events: c.Events.Sink(-1), HasRegistry: c.registry != nil}
-	return fixture.SendAndReport(ctx, r.Body, rules, report, c.clientOptions()...)
+	return fixture.Send(ctx, r.Body, rules, report, c.clientOptions()...)
 }
