@@ -45,7 +45,7 @@ var layers = map[string][]string{
 	"broker/group":            {"protocol", "log", "replication", "broker/group", "internal/fetching"},
 	"broker/internal":         {},
 	"protocol/logfetch":       {"protocol/record", "internal/fetching"},
-	"testkit/internal/search": {"protocol", "protocol/logfetch", "testkit/internal/search"},
+	"testkit/search": {"protocol", "protocol/logfetch", "testkit/search"},
 	"broker/group/consumer":   {},
 	"broker/share/delivery":   {},
 	"broker":                  {"protocol", "log", "replication", "txn", "broker"},
@@ -58,7 +58,7 @@ var layers = map[string][]string{
 	"broker/fault":            {"protocol", "internal/commits", "broker/internal/decision"},
 	// it is a client of any broker; brokertest is for tests
 	"testkit/console": {
-		"protocol", "testkit/logread", "testkit/internal/search", "internal/fetching", "broker/fault", "testkit/console",
+		"protocol", "testkit/logread", "testkit/search", "internal/fetching", "broker/fault", "testkit/console",
 		"broker/brokertest", "internal/wire", "internal/sharegroup", "internal/leaders",
 	},
 	"broker/proxy": {
@@ -166,7 +166,7 @@ var forTests = map[string][]string{
 	"broker/proxy":            {"broker", "log/vfs"},
 	"testkit/console":         {"broker/proxy"},
 	"conformance":             {"broker/brokertest"}, // for the examples
-	"testkit/internal/search": {"broker/brokertest", "broker/fault", "broker/proxy", "internal/testing/readtest"},
+	"testkit/search": {"broker/brokertest", "broker/fault", "broker/proxy", "internal/testing/readtest"},
 	"broker/group/consumer":   {"internal/testing/scenario"},
 	"broker/share/delivery":   {"protocol"},
 	"broker/registry":         {"internal/testing/scenario", "replication/shard/shardtest"},
@@ -174,7 +174,7 @@ var forTests = map[string][]string{
 
 // clients lists the parts that connect to brokers as Kafka clients.
 var clients = []string{
-	"conformance", "cmd", "testkit/console", "testkit/logread", "testkit/internal/search", "testkit/fixture", "testkit/await", "broker/brokertest",
+	"conformance", "cmd", "testkit/console", "testkit/logread", "testkit/search", "testkit/fixture", "testkit/await", "broker/brokertest",
 	"protocol/logfetch", "testkit/explain", "broker/why", "testkit/internal/progress", "testkit/internal/diagnosis",
 	"internal/testing/readtest", "internal/leaders", "internal/strictmode/unready",
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/testkit/internal/search"
 	"github.com/oncelog/oncelog/testkit/logread"
+	"github.com/oncelog/oncelog/testkit/search"
 )
 
 const (
@@ -65,7 +65,7 @@ func (s *Server) withSearcher(w http.ResponseWriter, r *http.Request, serve func
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 	serve(ctx, search.Searcher{
-		Client: client, Deserialize: s.cfg.Deserialize, Decode: s.cfg.Decode, Limits: search.ForServer, Slots: s.finder.slots,
+		Client: client, Deserialize: s.cfg.Deserialize, Limits: search.ForServer, Slots: s.finder.slots,
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/console/page"
-	"github.com/oncelog/oncelog/testkit/logread"
+	"github.com/oncelog/oncelog/testkit/search"
 )
 
 // A Config configures a Server.
@@ -47,9 +47,7 @@ type Config struct {
 	// Text decodes keys and values that have a schema. If it is nil, they are shown unchanged.
 	Text Text
 	// Deserialize decodes keys and values for /api/find and /api/record. It is nil if there is no schema registry.
-	Deserialize logread.Deserializer
-	// Decode is used if Deserialize is nil. It does not get records whose schema is named in a header.
-	Decode logread.Decoder
+	Deserialize search.Deserializer
 	// Why serves /api/why. If it is nil, the page shows only its built-in explanations.
 	Why http.Handler
 	// Problems serves /api/problems. It may be nil.

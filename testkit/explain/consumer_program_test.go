@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 
@@ -165,7 +166,7 @@ func (r *consumerRun) forgetUnfetched() {
 	histories, err := logread.FetchHistories(r.s.t.Context(), r.s.client("asks"), topic)
 	r.s.must(err)
 	maps.DeleteFunc(r.passed, func(at position, _ bool) bool {
-		isBehind := func(e logread.FetchEntry) bool { return e.First > at.offset }
+		isBehind := func(e fetching.Entry) bool { return e.First > at.offset }
 		return !slices.ContainsFunc(histories[topic].Partition(at.partition).Ranges, isBehind)
 	})
 }

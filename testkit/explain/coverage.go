@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // A coverage compares the offsets that one reader was sent with the transactions that wrote them, and with those that took them as input.
@@ -18,7 +18,7 @@ type coverage struct {
 	reader  *readers.Reader
 	rewinds []*readers.Range // the ranges of all partitions in which the group was sent records again
 	inputs  []*coverage      // of all partitions of the group
-	topics  map[string]*logread.FetchHistory
+	topics  map[string]*fetching.TopicHistory
 	found   []*candidate
 	// unchecked holds the aborts that may have skipped input, but whose events a healthy program causes too. why.text has the reason.
 	unchecked []*candidate

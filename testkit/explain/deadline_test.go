@@ -5,16 +5,16 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 func TestReadersAreNotCheckedAfterTheDeadline(t *testing.T) {
-	h := fetchHistories{topics: map[string]*logread.FetchHistory{"orders": {}}}
+	h := fetchHistories{topics: map[string]*fetching.TopicHistory{"orders": {}}}
 	p := h.topics["orders"].Partition(0)
 	for range 2 {
-		p.Ranges = append(p.Ranges, logread.FetchEntry{Client: "app", End: 1})
+		p.Ranges = append(p.Ranges, fetching.Entry{Client: "app", End: 1})
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	all, every := history.New(nil), func(*event.Event) bool { return true }
@@ -47,13 +47,13 @@ func (c *countdown) Err() error {
 }
 
 func TestTheTopicWithTheNewestFetchIsCheckedFirst(t *testing.T) {
-	h := fetchHistories{topics: map[string]*logread.FetchHistory{}}
+	h := fetchHistories{topics: map[string]*fetching.TopicHistory{}}
 	at := int64(0)
 	for _, topic := range []string{"a-old", "z-old", "orders"} {
-		h.topics[topic] = &logread.FetchHistory{}
+		h.topics[topic] = &fetching.TopicHistory{}
 		p := h.topics[topic].Partition(0)
 		for range 2 {
-			e := logread.FetchEntry{Client: "app", End: 1}
+			e := fetching.Entry{Client: "app", End: 1}
 			at++
 			e.Began.At, e.Last.At = at, at
 			p.Ranges = append(p.Ranges, e)
@@ -66,10 +66,10 @@ func TestTheTopicWithTheNewestFetchIsCheckedFirst(t *testing.T) {
 }
 
 func TestRangesThatWereNotTrimmedShareOneSentence(t *testing.T) {
-	h := fetchHistories{topics: map[string]*logread.FetchHistory{"orders": {}}}
+	h := fetchHistories{topics: map[string]*fetching.TopicHistory{"orders": {}}}
 	for partition := range int32(57) {
 		p := h.topics["orders"].Partition(partition)
-		p.Ranges = append(p.Ranges, logread.FetchEntry{Client: "app", End: 1}, logread.FetchEntry{Client: "app", End: 1})
+		p.Ranges = append(p.Ranges, fetching.Entry{Client: "app", End: 1}, fetching.Entry{Client: "app", End: 1})
 	}
 	candidates, _ := h.candidates(history.New(nil), func(*event.Event) bool { return true })
 	found, unknown := explainNewest(t.Context(), candidates, func(*candidate) error { return errTimeLimit }, 100)

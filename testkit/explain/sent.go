@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
@@ -80,7 +81,7 @@ func (s *Sent) write(b *strings.Builder, given string) {
 
 // fetchHistories holds the brokers' history of fetches for some topics, or the reason why there is none.
 type fetchHistories struct {
-	topics map[string]*logread.FetchHistory
+	topics map[string]*fetching.TopicHistory
 	err    error
 	readAt time.Time
 	since  time.Time // earlier gaps are not mentioned
@@ -102,8 +103,8 @@ func readFetchHistories(ctx context.Context, client *kgo.Client, topics ...strin
 type readership struct {
 	topic     string
 	partition int32
-	fetches   *logread.FetchHistory // nil if there is none
-	missing   string                // why it is not complete
+	fetches   *fetching.TopicHistory // nil if there is none
+	missing   string                 // why it is not complete
 	readers   []*readers.Reader
 	history   *history.History
 	findings  func() []*candidate // of this partition; computed on first use

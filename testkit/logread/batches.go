@@ -1,5 +1,5 @@
 // Package logread reads the contents of partitions from any broker: whole batches as they are stored in the log
-// (batches.go), committed records (records.go), or records that match a search (search.go) or a key (key.go).
+// (batches.go), committed records (records.go), or which of them a broker has sent to its clients (history.go).
 //
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package logread

@@ -13,40 +13,33 @@ import (
 	"github.com/oncelog/oncelog/internal/fetching"
 )
 
-type (
-	// A FetchHistory holds the offsets of one topic that the brokers have sent to their clients.
-	FetchHistory = fetching.TopicHistory
-	// A FetchEntry is an entry of a FetchHistory.
-	FetchEntry = fetching.Entry
-)
-
-var errNoHistory = errors.New("only oncelog keeps one, and not in its earlier releases")
+var errNoHistory = errors.New("only oncelog keeps one")
 
 // FetchHistories returns the history of each topic, merged from all brokers. If a broker does not return its part, the
 // field Missing of each history has the reason. It fails if no broker does.
-func FetchHistories(ctx context.Context, client *kgo.Client, topics ...string) (map[string]*FetchHistory, error) {
+func FetchHistories(ctx context.Context, client *kgo.Client, topics ...string) (map[string]*fetching.TopicHistory, error) {
 	reports, failures, err := requestHistories(ctx, client, topics)
 	if err != nil {
 		return nil, fmt.Errorf("the broker returned no history of fetches: %w", err)
 	}
-	missing := FetchHistory{}
+	missing := fetching.TopicHistory{}
 	for _, report := range reports {
 		for _, node := range report.Brokers {
 			if _, responded := reports[node]; !responded {
-				missing = FetchHistory{Missing: fmt.Sprintf("broker %d did not return its history", node), Since: math.MaxInt64}
+				missing = fetching.TopicHistory{Missing: fmt.Sprintf("broker %d did not return its history", node), Since: math.MaxInt64}
 				if failures[node] != nil {
 					missing.Missing += fmt.Sprintf(" (%v)", failures[node])
 				}
 			}
 		}
 	}
-	histories := map[string]*FetchHistory{}
+	histories := map[string]*fetching.TopicHistory{}
 	for _, topic := range topics {
 		histories[topic] = new(missing)
 		for node, report := range reports {
 			part, known := report.Topics[topic]
 			if !known {
-				part = FetchHistory{Missing: fmt.Sprintf("broker %d returned no history of %s", node, topic), Since: math.MaxInt64}
+				part = fetching.TopicHistory{Missing: fmt.Sprintf("broker %d returned no history of %s", node, topic), Since: math.MaxInt64}
 			}
 			histories[topic].Merge(part)
 		}

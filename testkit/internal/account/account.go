@@ -23,10 +23,10 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // Sources holds what is known. Only History is required.
@@ -47,9 +47,9 @@ type Member struct {
 // A Topic holds what the brokers have reported about a topic.
 type Topic struct {
 	Partitions []int32
-	HasNoGaps  bool                  // it is known not to be compacted
-	Starts     map[int32]int64       // the log start offsets that are known
-	Fetches    *logread.FetchHistory // nil if it is not known
+	HasNoGaps  bool                   // it is known not to be compacted
+	Starts     map[int32]int64        // the log start offsets that are known
+	Fetches    *fetching.TopicHistory // nil if it is not known
 	Readers    map[int32][]*readers.Reader
 }
 

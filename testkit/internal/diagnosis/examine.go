@@ -22,7 +22,6 @@ import (
 	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 	"github.com/oncelog/oncelog/testkit/internal/readers"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // extraTime is the timeout of a request that only refines a diagnosis. A paused broker must leave time for the rest.
@@ -36,9 +35,9 @@ type Examiner struct {
 	client  *kgo.Client
 	admin   *kadm.Client
 	history *history.History
-	fetches map[string]*logread.FetchHistory // by topic; nil if the brokers returned none
-	readAt  map[string]time.Time             // when they were requested
-	failed  map[string]error                 // by topic: why a broker has not returned the history that it may have
+	fetches map[string]*fetching.TopicHistory // by topic; nil if the brokers returned none
+	readAt  map[string]time.Time              // when they were requested
+	failed  map[string]error                  // by topic: why a broker has not returned the history that it may have
 	readers map[progress.Place][]*readers.Reader
 	members map[string][]account.Member // of the groups that were described, or listed as empty
 	common  func() *commonPast          // computed on first use
@@ -57,7 +56,7 @@ type topicList struct {
 func NewExaminer(client *kgo.Client, h *history.History) *Examiner {
 	return &Examiner{
 		client: client, admin: kadm.NewClient(client), history: h,
-		fetches: map[string]*logread.FetchHistory{}, readAt: map[string]time.Time{}, readers: map[progress.Place][]*readers.Reader{},
+		fetches: map[string]*fetching.TopicHistory{}, readAt: map[string]time.Time{}, readers: map[progress.Place][]*readers.Reader{},
 		members: map[string][]account.Member{}, failed: map[string]error{},
 		common: sync.OnceValue(func() *commonPast { return commonPastOf(h) }),
 	}

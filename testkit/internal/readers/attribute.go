@@ -5,15 +5,15 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/testkit/internal/history"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // An attribution finds the groups of a partition's ranges.
 type attribution struct {
 	ranges  []*Range // oldest first
 	owners  map[string][]*owner
-	commits []logread.FetchEntry
+	commits []fetching.Entry
 	writes  []*history.Batch
 }
 
@@ -27,7 +27,7 @@ func (a *attribution) byOwners() {
 		}
 		o, fitting := a.choose(r, ofConnection[r.connection()])
 		if o != nil {
-			r.attributeTo(&o.FetchEntry, o)
+			r.attributeTo(&o.Entry, o)
 			ofConnection[r.connection()] = o
 			a.splitAtReturn(r)
 			o.current = lastFetched(o.current, r)
@@ -69,7 +69,7 @@ func (a *attribution) choose(r *Range, earlier *owner) (chosen *owner, fitting [
 // byCommits gives a range without a group to the group for which its client has committed, if no other range explains
 // that commit. This finds consumers that neither join nor look up an offset, or did so before the history began.
 func (a *attribution) byCommits() {
-	claims := map[*Range]*logread.FetchEntry{} // nil if several groups claim it
+	claims := map[*Range]*fetching.Entry{} // nil if several groups claim it
 	for i := range a.commits {
 		c := &a.commits[i]
 		var explaining []*Range
@@ -96,12 +96,12 @@ func (a *attribution) byCommits() {
 }
 
 // committerOf returns the owner that has sent the commit c, and had the partition when r began, or nil.
-func (a *attribution) committerOf(c *logread.FetchEntry, r *Range) *owner {
-	return history.Last(a.owners[c.Client], func(o *owner) bool { return o.hasSent(c) && o.ownsAt(&r.FetchEntry) })
+func (a *attribution) committerOf(c *fetching.Entry, r *Range) *owner {
+	return history.Last(a.owners[c.Client], func(o *owner) bool { return o.hasSent(c) && o.ownsAt(&r.Entry) })
 }
 
 // isUnchanged reports whether c only repeats the offset that its member has looked up, as a commit by a timer does before any fetch.
-func (a *attribution) isUnchanged(c *logread.FetchEntry) bool {
+func (a *attribution) isUnchanged(c *fetching.Entry) bool {
 	o := history.Last(a.owners[c.Client], func(o *owner) bool { return o.hasSent(c) && c.Began.After(o.Began) })
 	if o == nil || o.Member == "" {
 		return false
@@ -124,7 +124,7 @@ func (a *attribution) byConnections() {
 			continue
 		}
 		if o := first[r.connection()].termAt(r); o != nil && slices.Contains(r.Candidates, o.Group) {
-			r.attributeTo(&o.FetchEntry, o)
+			r.attributeTo(&o.Entry, o)
 		}
 	}
 }
@@ -136,15 +136,15 @@ func (a *attribution) byElimination(group string) {
 		if len(r.Candidates) < 2 || !slices.Contains(r.Candidates, group) || slices.ContainsFunc(r.Candidates, mayNeed) {
 			continue
 		}
-		if o := history.Last(a.owners[r.Client], func(o *owner) bool { return o.Group == group && o.ownsAt(&r.FetchEntry) }); o != nil {
-			r.attributeTo(&o.FetchEntry, o)
+		if o := history.Last(a.owners[r.Client], func(o *owner) bool { return o.Group == group && o.ownsAt(&r.Entry) }); o != nil {
+			r.attributeTo(&o.Entry, o)
 		}
 	}
 }
 
 // hadCommitted reports whether the newest known offset of a group was past the start of r when r began.
 func (a *attribution) hadCommitted(group string, r *Range) bool {
-	var newest logread.FetchEntry
+	var newest fetching.Entry
 	for _, c := range a.commits {
 		if c.Last.After(r.Began) { // an entry has only the first and the last commit of a connection
 			c.Last, c.End = c.Began, min(c.First, c.End)
@@ -157,7 +157,7 @@ func (a *attribution) hadCommitted(group string, r *Range) bool {
 }
 
 // attributeTo gives r the group and the member of e. o may be nil.
-func (r *Range) attributeTo(e *logread.FetchEntry, o *owner) {
+func (r *Range) attributeTo(e *fetching.Entry, o *owner) {
 	r.Group, r.Member = e.Group, e.Member
 	r.owner, r.Candidates = o, nil
 }
@@ -165,7 +165,7 @@ func (r *Range) attributeTo(e *logread.FetchEntry, o *owner) {
 func (r *Range) connection() [2]int64 { return [2]int64{int64(r.Node), r.Conn} }
 
 // explains reports whether r was sent the record before the newest offset that its client id has committed in c.
-func (r *Range) explains(c *logread.FetchEntry) bool {
+func (r *Range) explains(c *fetching.Entry) bool {
 	return r.Client == c.Client && r.Contains(c.End-1) && c.Last.After(r.Began)
 }
 
@@ -196,7 +196,7 @@ func (a *attribution) readers(complete bool) []*Reader {
 		reader := of(r.Group, client)
 		reader.Ranges = append(reader.Ranges, r)
 	}
-	byTime := func(x, y logread.FetchEntry) int { return x.Last.Compare(y.Last) }
+	byTime := func(x, y fetching.Entry) int { return x.Last.Compare(y.Last) }
 	for _, c := range slices.SortedFunc(slices.Values(a.commits), byTime) {
 		of(c.Group, "").Committed = c.End
 	}

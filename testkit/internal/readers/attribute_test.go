@@ -6,19 +6,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/testkit/internal/history"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // A script builds the history of a partition whose clients all have one id. Times are in seconds. The first letter of a member
 // names its group.
-type script struct{ logread.FetchHistory }
+type script struct{ fetching.TopicHistory }
 
 func nanoseconds(seconds float64) int64 { return int64(seconds * float64(time.Second)) }
 
 // add appends a request of a member to a list of the history.
-func add(list *[]logread.FetchEntry, at float64, member string, offset int64) *logread.FetchEntry {
-	e := logread.FetchEntry{Client: "kgo", Group: strings.TrimRight(member, "12"), Member: member, First: offset, End: offset}
+func add(list *[]fetching.Entry, at float64, member string, offset int64) *fetching.Entry {
+	e := fetching.Entry{Client: "kgo", Group: strings.TrimRight(member, "12"), Member: member, First: offset, End: offset}
 	e.Began.At, e.Last.At = nanoseconds(at), nanoseconds(at)
 	*list = append(*list, e)
 	return &(*list)[len(*list)-1]
@@ -33,7 +33,7 @@ func (s *script) start(at float64, member string, offset int64) {
 }
 
 // fetch adds a range, whose records were sent between from and to.
-func (s *script) fetch(conn int64, from, to float64, first, end int64) *logread.FetchEntry {
+func (s *script) fetch(conn int64, from, to float64, first, end int64) *fetching.Entry {
 	e := add(&s.Partition(0).Ranges, from, "", first)
 	e.Conn, e.Last.At = conn, nanoseconds(to)
 	e.End, e.Position = end, end
@@ -125,7 +125,7 @@ func TestGroupsWithOneClientID(t *testing.T) {
 		var s script
 		c.play(&s)
 		var got []string
-		for _, reader := range Of(&s.FetchHistory, "orders", 0, history.New(nil), time.Time{}) {
+		for _, reader := range Of(&s.TopicHistory, "orders", 0, history.New(nil), time.Time{}) {
 			for _, r := range reader.Ranges {
 				text := fmt.Sprintf("%s%s %d-%d", r.Member, strings.Join(r.Candidates, "|"), r.First, r.End)
 				if r.LookedUp {

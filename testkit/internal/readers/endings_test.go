@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // A story is a script with events. It begins with the member a1, which is sent the offsets 0 to 9 on connection 1 at 1.1 s.
@@ -28,7 +28,7 @@ func newStory() *story {
 	return s
 }
 
-func (s *story) first() *logread.FetchEntry { return &s.Partition(0).Ranges[0] }
+func (s *story) first() *fetching.Entry { return &s.Partition(0).Ranges[0] }
 
 func (s *story) event(at float64, kind event.Kind, member string) *event.Event {
 	e := new(event.Of(kind))
@@ -91,7 +91,7 @@ func (s *story) history() *history.History {
 
 // reader returns the group a, as it is at 100 s.
 func (s *story) reader() *Reader {
-	return Of(&s.FetchHistory, "orders", 0, s.history(), time.Unix(100, 0))[0]
+	return Of(&s.TopicHistory, "orders", 0, s.history(), time.Unix(100, 0))[0]
 }
 
 func (e Ending) text() string {

@@ -18,7 +18,7 @@ const (
 // fit returns the best fit of r after any range that may be the newest of o.
 func (o *owner) fit(r *Range) fit {
 	isNear := max(r.Began.At-o.Began.At, o.Began.At-r.Last.At) < startTime
-	if !o.ownsAt(&r.FetchEntry) {
+	if !o.ownsAt(&r.Entry) {
 		if o.current == nil && isNear && r.Began.After(o.Began) { // its first fetch came late
 			return possible
 		}

@@ -4,17 +4,17 @@ import (
 	"math"
 	"slices"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/testkit/internal/history"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // An owner is a consumer that reads the partition for a group: a member to which it is assigned, or a client with
 // assign(), which has no Member and has looked up the group's offset. The entry is that assignment or lookup.
 type owner struct {
-	logread.FetchEntry
-	assignments []logread.FetchEntry  // a rebalance can confirm the first
-	lookups     []*logread.FetchEntry // all with its group and client id, oldest first
-	removed     int64                 // when the member was removed from the group, in Unix nanoseconds
+	fetching.Entry
+	assignments []fetching.Entry  // a rebalance can confirm the first
+	lookups     []*fetching.Entry // all with its group and client id, oldest first
+	removed     int64             // when the member was removed from the group, in Unix nanoseconds
 	successor   *owner
 
 	current  *Range   // the one with the newest fetch, of those that were attributed to it so far
@@ -22,7 +22,7 @@ type owner struct {
 }
 
 // ownsAt reports whether o had the partition when e began.
-func (o *owner) ownsAt(e *logread.FetchEntry) bool {
+func (o *owner) ownsAt(e *fetching.Entry) bool {
 	isReplaced := o.successor != nil && !o.successor.Began.After(e.Began)
 	return e.Began.After(o.Began) && e.Began.At <= o.removed && !isReplaced
 }
@@ -38,7 +38,7 @@ func (o *owner) nextTerm() *owner {
 
 // termAt returns the owner that stands for o's member when r began, or nil if it did not have the partition then. o may be nil.
 func (o *owner) termAt(r *Range) *owner {
-	for o != nil && !o.ownsAt(&r.FetchEntry) {
+	for o != nil && !o.ownsAt(&r.Entry) {
 		o = o.nextTerm()
 	}
 	return o
@@ -62,19 +62,19 @@ func (o *owner) addDoubtful(r *Range) {
 }
 
 // hasSent reports whether a commit names the group and the member of o.
-func (o *owner) hasSent(c *logread.FetchEntry) bool {
+func (o *owner) hasSent(c *fetching.Entry) bool {
 	return c.Group == o.Group && c.Member == o.Member
 }
 
 // firstLookup returns the first lookup of o's client while o had the partition, or nil.
-func (o *owner) firstLookup() *logread.FetchEntry { return history.First(o.lookups, o.ownsAt) }
+func (o *owner) firstLookup() *fetching.Entry { return history.First(o.lookups, o.ownsAt) }
 
 // findOwners returns the owners of a partition by client id, oldest first.
-func findOwners(assignments, lookups []logread.FetchEntry, h *history.History) map[string][]*owner {
+func findOwners(assignments, lookups []fetching.Entry, h *history.History) map[string][]*owner {
 	entries := slices.Concat(assignments, lookups)
-	slices.SortFunc(entries, func(a, b logread.FetchEntry) int { return a.Began.Compare(b.Began) })
+	slices.SortFunc(entries, func(a, b fetching.Entry) int { return a.Began.Compare(b.Began) })
 	owners, members := map[string][]*owner{}, map[string]*owner{} // the latter has the newest of each group
-	ownLookups := map[[2]string][]*logread.FetchEntry{}
+	ownLookups := map[[2]string][]*fetching.Entry{}
 	for i, e := range entries {
 		if key := [2]string{e.Group, e.Client}; e.Member == "" {
 			ownLookups[key] = append(ownLookups[key], &entries[i])
@@ -91,7 +91,7 @@ func findOwners(assignments, lookups []logread.FetchEntry, h *history.History) m
 				continue // the member's own lookup
 			}
 		}
-		o := &owner{FetchEntry: e, lookups: ownLookups[[2]string{e.Group, e.Client}], removed: math.MaxInt64}
+		o := &owner{Entry: e, lookups: ownLookups[[2]string{e.Group, e.Client}], removed: math.MaxInt64}
 		owners[e.Client] = append(owners[e.Client], o)
 		if e.Member == "" {
 			continue

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/testkit/internal/history"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // reconnectTime is how soon a running client replaces a connection that it has closed.
@@ -24,7 +24,7 @@ const reconnectTime = time.Second
 
 // A Range holds the consecutive fetches of one connection in one leader epoch. Its Group and Member are set if they are known.
 type Range struct {
-	logread.FetchEntry
+	fetching.Entry
 	Share      bool     // of a share group
 	Candidates []string // the groups that it may belong to, if Group is not known
 	Reassigned bool     // its member was assigned the partition anew since its previous range
@@ -33,10 +33,10 @@ type Range struct {
 	GroupOffset int64
 	Ending      Ending // of this range or, if its consumer has only continued it elsewhere, of the last range that does so
 
-	lookup logread.FetchEntry // its Began is when the client requested GroupOffset
-	owner  *owner             // nil if it is not known
-	origin *Range             // nil if it continues no other range
-	next   *Range             // the following one of its consumer; nil if none is known
+	lookup fetching.Entry // its Began is when the client requested GroupOffset
+	owner  *owner         // nil if it is not known
+	origin *Range         // nil if it continues no other range
+	next   *Range         // the following one of its consumer; nil if none is known
 }
 
 // Origin returns the range with which r's consumer began to read, or last sought. That is r, unless r only continues another
@@ -69,7 +69,7 @@ type Reader struct {
 
 // Of returns the readers of a partition: groups by name, then other clients by id. h may be empty. now is when
 // the fetches were read.
-func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history.History, now time.Time) []*Reader {
+func Of(fetches *fetching.TopicHistory, topic string, partition int32, h *history.History, now time.Time) []*Reader {
 	a := attribute(fetches, topic, partition, h)
 	a.describeStarts()
 	a.describeEndings(h, now.UnixNano())
@@ -78,7 +78,7 @@ func Of(fetches *logread.FetchHistory, topic string, partition int32, h *history
 
 // Assuming returns the ranges of a group, oldest first, on the assumption that no other group with its client id goes back behind its
 // committed offset. A range that several groups fit is then this group's if all others had committed past its start.
-func Assuming(group string, fetches *logread.FetchHistory, topic string, partition int32, h *history.History, now time.Time) []*Range {
+func Assuming(group string, fetches *fetching.TopicHistory, topic string, partition int32, h *history.History, now time.Time) []*Range {
 	a := attribute(fetches, topic, partition, h)
 	a.byElimination(group)
 	a.byConnections()
@@ -88,12 +88,12 @@ func Assuming(group string, fetches *logread.FetchHistory, topic string, partiti
 }
 
 // attribute returns the ranges of a partition, with their groups as far as these are known.
-func attribute(fetches *logread.FetchHistory, topic string, partition int32, h *history.History) *attribution {
+func attribute(fetches *fetching.TopicHistory, topic string, partition int32, h *history.History) *attribution {
 	p := fetches.Partition(partition)
 	a := &attribution{commits: p.Commits, owners: findOwners(p.Assignments, p.Lookups, h)}
 	a.writes = h.Partition(history.PartitionID{Topic: topic, Partition: partition}).Batches
 	for _, e := range slices.Concat(shareStarts(topic, partition, h), p.Ranges) {
-		a.ranges = append(a.ranges, &Range{FetchEntry: e, Share: e.Group != ""})
+		a.ranges = append(a.ranges, &Range{Entry: e, Share: e.Group != ""})
 	}
 	slices.SortStableFunc(a.ranges, byBeginning)
 	a.byOwners()
@@ -103,9 +103,9 @@ func attribute(fetches *logread.FetchHistory, topic string, partition int32, h *
 }
 
 // shareStarts returns an empty range for each offset at which a share group began. A ShareFetch has no offset.
-func shareStarts(topic string, partition int32, h *history.History) (starts []logread.FetchEntry) {
+func shareStarts(topic string, partition int32, h *history.History) (starts []fetching.Entry) {
 	for _, e := range h.Partition(history.PartitionID{Topic: topic, Partition: partition}).ShareStarts {
-		start := logread.FetchEntry{Node: e.Node, Conn: -1, Group: e.Group, First: e.Offset, End: e.Offset}
+		start := fetching.Entry{Node: e.Node, Conn: -1, Group: e.Group, First: e.Offset, End: e.Offset}
 		start.Began.At, start.Last.At = e.At, e.At
 		starts = append(starts, start)
 	}
@@ -143,7 +143,7 @@ func (f Finding) As(group string) Finding {
 }
 
 // WasCommittedBy reports whether commit shows that the group had an offset past f.First before f.After began.
-func (f Finding) WasCommittedBy(commit logread.FetchEntry) bool {
+func (f Finding) WasCommittedBy(commit fetching.Entry) bool {
 	isBetween := commit.Last.After(f.Before.Began) && f.After.Began.After(commit.Last)
 	return isBetween && commit.Group == f.After.Group && commit.End > f.First
 }

@@ -3,13 +3,13 @@ package readers
 import (
 	"testing"
 
-	"github.com/oncelog/oncelog/testkit/logread"
+	"github.com/oncelog/oncelog/internal/fetching"
 )
 
 func TestAJumpOfAPossibleMemberIsNoSkip(t *testing.T) {
 	for want, groups := range [][]string{{"billing", "mail"}, nil} {
-		before := &Range{FetchEntry: logread.FetchEntry{End: 3}, Candidates: groups}
-		after := &Range{FetchEntry: logread.FetchEntry{First: 6, End: 9}, Candidates: groups}
+		before := &Range{Entry: fetching.Entry{End: 3}, Candidates: groups}
+		after := &Range{Entry: fetching.Entry{First: 6, End: 9}, Candidates: groups}
 		after.Last.At, after.Node, before.Node = 1, 1, 1
 		reader := Reader{Client: "kgo", Ranges: []*Range{after, before}}
 		if got := reader.Skips(); len(got) != want {

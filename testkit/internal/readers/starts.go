@@ -3,8 +3,8 @@ package readers
 import (
 	"slices"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/testkit/internal/history"
-	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 // describeStarts notes in each range what its owner did before it, whatever evidence has shown that owner.
@@ -34,14 +34,14 @@ func lastFetched(previous, r *Range) *Range {
 
 // isReassignedBetween reports whether o was assigned the partition again after previous had ended, and before r began.
 func (o *owner) isReassignedBetween(previous, r *Range) bool {
-	return slices.ContainsFunc(o.assignments, func(e logread.FetchEntry) bool {
+	return slices.ContainsFunc(o.assignments, func(e fetching.Entry) bool {
 		return r.Began.After(e.Began) && e.Began.After(previous.Last)
 	})
 }
 
 // lookupBetween returns the newest committed offset that o's client looked up before r, and after previous began, which may be nil.
 // lookup.Began is the time of that request.
-func (o *owner) lookupBetween(previous, r *Range) (offset int64, lookup logread.FetchEntry, known bool) {
+func (o *owner) lookupBetween(previous, r *Range) (offset int64, lookup fetching.Entry, known bool) {
 	newest := o.Began
 	if previous != nil {
 		newest = previous.Began
@@ -56,7 +56,7 @@ func (o *owner) lookupBetween(previous, r *Range) (offset int64, lookup logread.
 			offset, known = result, true
 		}
 	}
-	return offset, logread.FetchEntry{Began: newest}, known
+	return offset, fetching.Entry{Began: newest}, known
 }
 
 // splitAtReturn ends r where its consumer lost the partition, if it got it back and began at just the offset where it had stopped.
@@ -67,13 +67,13 @@ func (a *attribution) splitAtReturn(r *Range) {
 		if r.Began.After(assignment.Began) || !r.Last.After(assignment.Began) {
 			continue
 		}
-		lookup := history.First(r.owner.lookups, func(e *logread.FetchEntry) bool { return e.Began.After(assignment.Began) })
+		lookup := history.First(r.owner.lookups, func(e *fetching.Entry) bool { return e.Began.After(assignment.Began) })
 		if lookup == nil || !r.Last.After(lookup.Began) {
 			continue
 		}
 		loss := &assignment
 		if next := r.owner.successor; next != nil && assignment.Began.After(next.Began) {
-			loss = &next.FetchEntry
+			loss = &next.Entry
 		}
 		offset, isSplit := lookup.First, loss != &assignment && r.resumesAfter(lookup)
 		if foundNoOffset := offset < 0 && lookup.Began.At-assignment.Began.At < NoticeTime; foundNoOffset {
@@ -91,7 +91,7 @@ func (a *attribution) splitAtReturn(r *Range) {
 
 // returns lists the assignments with which the consumer of o may have begun anew, oldest first: those that confirm its first one,
 // and the next with its member id or, if it had to join again, on its connection.
-func (o *owner) returns() []logread.FetchEntry {
+func (o *owner) returns() []fetching.Entry {
 	next := o.nextTerm()
 	for later := o.successor; next == nil && later != nil; later = later.successor {
 		if later.Node == o.Node && later.Conn == o.Conn {
@@ -101,7 +101,7 @@ func (o *owner) returns() []logread.FetchEntry {
 	if next == nil {
 		return o.assignments
 	}
-	return append(slices.Clip(o.assignments), next.FetchEntry)
+	return append(slices.Clip(o.assignments), next.Entry)
 }
 
 // endBefore returns the offset that r had reached at the given time. Within a span, only the writes can show it.
@@ -120,13 +120,13 @@ func (a *attribution) endBefore(r *Range, at int64) int64 {
 }
 
 // resumesAfter reports whether r was sent the offset that a lookup has returned only after that lookup.
-func (r *Range) resumesAfter(lookup *logread.FetchEntry) bool {
+func (r *Range) resumesAfter(lookup *fetching.Entry) bool {
 	return r.Last.After(lookup.Began) && r.Contains(lookup.First) && r.SentAt(lookup.First).To >= lookup.Began.At
 }
 
 // splitAt ends r at an offset, just before the assignment loss. It returns the rest, which begins just after lookup.
-func (r *Range) splitAt(offset int64, loss, lookup *logread.FetchEntry) *Range {
-	rest := &Range{FetchEntry: r.FetchEntry}
+func (r *Range) splitAt(offset int64, loss, lookup *fetching.Entry) *Range {
+	rest := &Range{Entry: r.Entry}
 	rest.Group, rest.Member = "", ""
 	rest.First, rest.Began = offset, lookup.Began
 	rest.Began.Sequence++

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/testkit/logread"
+	"github.com/oncelog/oncelog/testkit/search"
 )
 
 // keySearchTime bounds the search for a key.
@@ -24,7 +25,7 @@ func (s *server) findKey(ctx context.Context, topic string, key []byte) (any, er
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, keySearchTime)
 	defer cancel()
-	found, err := logread.NewestWithKey(ctx, client, topic, key)
+	found, err := search.NewestWithKey(ctx, client, topic, key)
 	switch {
 	case found != nil:
 		return Stored{topic, found.Partition, found.Offset}, nil

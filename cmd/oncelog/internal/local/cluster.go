@@ -27,7 +27,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/console"
-	"github.com/oncelog/oncelog/testkit/logread"
+	"github.com/oncelog/oncelog/testkit/search"
 )
 
 // A Cluster is one broker, or several that form a cluster, with the services around them.
@@ -48,12 +48,12 @@ type Cluster struct {
 	getSchemas func(ctx context.Context, path string, into any) error // queries the registry for the page; nil without one
 
 	rules    fault.Set
-	proxy    *proxy.Proxy         // nil without fault injection
-	control  *control             // nil until Publish
-	registry http.Handler         // the schema registry; nil if there is none
-	text     console.Text         // decodes records with their schemas, for the page; may be nil
-	decode   logread.Deserializer // nil without a registry
-	encode   changes.Encoder      // nil without a registry
+	proxy    *proxy.Proxy        // nil without fault injection
+	control  *control            // nil until Publish
+	registry http.Handler        // the schema registry; nil if there is none
+	text     console.Text        // decodes records with their schemas, for the page; may be nil
+	decode   search.Deserializer // nil without a registry
+	encode   changes.Encoder     // nil without a registry
 }
 
 // OpenProxy starts the fault proxy in front of the running brokers, and updates each node's Public address. The proxy

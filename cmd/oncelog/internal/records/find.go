@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/testkit/logread"
+	"github.com/oncelog/oncelog/testkit/search"
 )
 
 // findFlags are the flags of the find command.
@@ -94,23 +94,22 @@ func find(ctx context.Context, a *cli.App, text string, f *findFlags) (err error
 	if t, ok := cli.ForPeople(a.Err).(*cli.Terminal); ok {
 		o.status = t.Screen
 	}
-	query := logread.Query{Text: text, Topics: f.topics, Progress: o.progress, Readable: f.readable}
+	searcher := search.Searcher{Limits: search.ForCommand}
 	if f.schemas.off {
-		query.Deserialize = func(context.Context, logread.Serialized) (unchanged logread.Deserialized, _ error) {
+		searcher.Deserialize = func(context.Context, search.Serialized) (unchanged search.Deserialized, _ error) {
 			return unchanged, nil
 		}
 	} else if f.schemas.schemas != nil {
-		query.Deserialize = local.DecoderOf(f.schemas.schemas)
+		searcher.Deserialize = local.DecoderOf(f.schemas.schemas)
 	}
 	if f.readable {
 		f.schemas = &deserializer{ctx: ctx, off: true} // the search decodes the matches
 	}
-	client, err := a.Dial(ctx)
-	if err != nil {
+	if searcher.Client, err = a.Dial(ctx); err != nil {
 		return notSearched(ctx, err)
 	}
-	defer client.Close()
-	searched, err := logread.Search(ctx, client, query, o.print)
+	defer searcher.Client.Close()
+	searched, err := o.printMatches(ctx, &searcher, text)
 	o.showStatus("")
 	err = cmp.Or(o.out.Flush(), err)
 	if err != nil && searched.Topics == 0 {
@@ -130,7 +129,7 @@ func find(ctx context.Context, a *cli.App, text string, f *findFlags) (err error
 		fmt.Fprintf(a.Err, "%s; stopped early\n", summary)
 		return notSearched(ctx, err)
 	case !searched.Complete:
-		if query.Deserialize == nil && strings.Contains(strings.Join(searched.Warnings, " "), "schema registry") {
+		if searcher.Deserialize == nil && strings.Contains(strings.Join(searched.Warnings, " "), "schema registry") {
 			fmt.Fprintln(a.Err, "pass --schema-registry URL, or --schema-registry none if the records have no schemas")
 		}
 		return cli.Failed(cli.ExitIncomplete, "the search is incomplete: %s", summary)
@@ -148,6 +147,26 @@ func notSearched(ctx context.Context, err error) error {
 		return cli.Failed(cli.ExitIncomplete, "%w", err)
 	}
 	return err
+}
+
+// printMatches prints the records that match text, newest first. The result is valid even with an error.
+func (o *findOutput) printMatches(ctx context.Context, searcher *search.Searcher, text string) (search.End, error) {
+	run, err := searcher.Start(ctx, search.Query{Text: text, Topics: o.topics})
+	if err != nil {
+		return search.End{}, err
+	}
+	return run.Page(ctx, func(e search.Event) error {
+		switch {
+		case e.Record != nil:
+			if o.readable {
+				run.MakeReadable(ctx, e.Record.Stored)
+			}
+			return o.print(e.Record.Stored, e.Record.State)
+		case e.Progress != nil:
+			return o.progress(e.Progress.Records, e.Progress.Total)
+		}
+		return nil
+	})
 }
 
 func (o *findOutput) print(record *kgo.Record, state string) error {
@@ -183,7 +202,7 @@ func (o *findOutput) showStatus(line string) {
 }
 
 // summary returns a text such as "3 matches (1 aborted); searched all 200 records of 2 topics".
-func (o *findOutput) summary(s logread.Searched) string {
+func (o *findOutput) summary(s search.End) string {
 	counted := func(n int64, one, many string) string {
 		if n == 1 {
 			return "1 " + one

@@ -92,8 +92,8 @@ func TestWhatMatchesInDecodedValues(t *testing.T) {
 		for want, queries := range map[bool]string{true: c.yes, false: c.not} {
 			for query := range strings.SplitSeq(queries, "|") {
 				r := &Run{matcher: newMatcher(query, nil)}
-				r.Decode = func(context.Context, string, [16]byte, bool, []byte) ([]byte, string, error) {
-					return []byte(c.json), c.format, nil
+				r.Deserialize = func(context.Context, Serialized) (Deserialized, error) {
+					return Deserialized{JSON: []byte(c.json), Format: c.format}, nil
 				}
 				if got := r.selects(t, &record.Record{Value: []byte("\x00\x00\x00\x00\x01" + c.payload)}); got != want {
 					t.Errorf("%q in %s: %v", query, c.json, got)

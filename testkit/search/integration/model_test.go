@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/internal/testing/readtest"
 	"github.com/oncelog/oncelog/internal/testing/sweep"
 	"github.com/oncelog/oncelog/internal/testing/testseed"
-	. "github.com/oncelog/oncelog/testkit/internal/search"
+	. "github.com/oncelog/oncelog/testkit/search"
 )
 
 const (

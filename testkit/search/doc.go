@@ -1,5 +1,7 @@
-// Package search lists and searches the records of any Kafka-compatible cluster, newest first. The page's table, its search
-// and oncelog find all use it; code outside broker/ calls logread.Search.
+// Package search lists and searches the records of any Kafka-compatible cluster, newest first. The console and
+// oncelog find use it.
+//
+// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 //
 // Kafka can only be read forward. So each partition is read in chunks, from its end to its start, and the matches of all
 // partitions are merged by their timestamps. The records of one partition always stay in the order of their offsets.
@@ -16,4 +18,5 @@
 //	readable.go the forms of a key or value that are searched, and the one that is shown
 //	content.go  integers, compression and UTF-16; schemas.go decodes with schemas
 //	record.go   a record as JSON
+//	newest.go   the newest record with a key
 package search

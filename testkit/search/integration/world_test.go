@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
-	. "github.com/oncelog/oncelog/testkit/internal/search"
+	. "github.com/oncelog/oncelog/testkit/search"
 )
 
 // A world is a broker in a synctest bubble, with a client and a searcher.

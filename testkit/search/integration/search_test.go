@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
-	. "github.com/oncelog/oncelog/testkit/internal/search"
+	. "github.com/oncelog/oncelog/testkit/search"
 )
 
 func inWorld(t *testing.T, test func(w *world)) {
@@ -145,8 +145,8 @@ func TestWhatCannotBeDecodedIsReported(t *testing.T) {
 			t.Errorf("the table has %+v and ends with %+v", records[1].Value, end)
 		}
 
-		w.Decode = func(context.Context, string, [16]byte, bool, []byte) ([]byte, string, error) {
-			return []byte(`{"word":{"string":"secret"}}`), "avro", nil
+		w.Deserialize = func(context.Context, Serialized) (Deserialized, error) {
+			return Deserialized{JSON: []byte(`{"word":{"string":"secret"}}`), Format: "avro"}, nil
 		}
 		if records, end = w.page(Query{Text: "word=secret"}); !end.Complete || len(records) != 1 || records[0].Value.SchemaID != 7 {
 			t.Errorf("%d records and %+v", len(records), end)

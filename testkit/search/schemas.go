@@ -31,7 +31,7 @@ type Deserialized struct {
 	Format     string // "avro", "protobuf" or "json-schema"
 }
 
-// A Deserializer is a logread.Deserializer.
+// A Deserializer converts a key or value with a schema to JSON.
 type Deserializer = func(context.Context, Serialized) (Deserialized, error)
 
 var errNoRegistry = errors.New("no schema registry was found")
@@ -97,10 +97,6 @@ func (r *Run) decode(ctx context.Context, in Serialized, c *content) (err error)
 	switch {
 	case r.Deserialize != nil:
 		out, err = r.Deserialize(ctx, in)
-	case r.Decode != nil && in.Header != nil:
-		err = errors.New("this server does not resolve it")
-	case r.Decode != nil:
-		out.JSON, out.Format, err = r.Decode(ctx, in.Topic, in.TopicID, in.Key, in.Data)
 	case in.Header != nil || len(in.Data) != longSize: // in a topic with schemas, the records of other sizes cause the error
 		err = errNoRegistry
 	}

@@ -10,9 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A Decoder is a logread.Decoder.
-type Decoder = func(ctx context.Context, topic string, topicID [16]byte, key bool, b []byte) (json []byte, format string, err error)
-
 // Limits bound the memory of one run, in bytes.
 type Limits struct {
 	Chunk   int // the stored size of the batches that are read in one step
@@ -32,7 +29,6 @@ var (
 type Searcher struct {
 	Client      *kgo.Client
 	Deserialize Deserializer // nil if there is no schema registry
-	Decode      Decoder      // is used if Deserialize is nil
 	Limits      Limits
 	// Slots is a semaphore that runs share, to bound their total memory. A run holds a slot for one step, and never while
 	// it reports an event. If it is nil, there is no such bound.

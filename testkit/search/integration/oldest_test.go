@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	. "github.com/oncelog/oncelog/testkit/internal/search"
+	. "github.com/oncelog/oncelog/testkit/search"
 )
 
 func TestTheOldestRecordsAreCountedWithoutMarkers(t *testing.T) {
