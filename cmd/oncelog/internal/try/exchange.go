@@ -166,9 +166,7 @@ func (x *exchange) Writes(name string) (fails bool) {
 	if step.Nth = t.writes[kind]; len(l.Writes) < maxKeys {
 		l.Writes = append(l.Writes, step)
 	}
-	// The stored runs of earlier releases have no target.
-	labels := []fault.Part{{Topic: step.NumberedLabel()}, {Topic: step.AnyTarget().Label()}}
-	hit := x.faults.Decide(fault.Event{ClientID: l.Service, Parts: labels})
+	hit := x.faults.Decide(fault.Event{ClientID: l.Service, Parts: []fault.Part{{Topic: step.NumberedLabel()}}})
 	if hit == nil {
 		return false
 	}

@@ -122,16 +122,6 @@ func TestAProgramThatGoesOnAfterADatabaseErrorLosesARecord(t *testing.T) {
 	}
 }
 
-// Release f10c5dd8 has stored the step of an error without its command.
-func TestAStoredErrorAtTheFirstWriteIsRepeated(t *testing.T) {
-	r, store := tryServiceError(t, "-ERR unknown command '{}'", "go on", errorAtSet(1))
-	r.Tried[1].Failure.Step = story.WriteStep(bankVariable, true)
-	r.Settings.Before = "rm -f " + strings.TrimPrefix(r.Settings.Effects[0], "file:")
-	if run, err := Again(t.Context(), Options{Store: store}, r, 2); err != nil || !run.HasLoss() {
-		t.Errorf("%s: %s, %v", run.What, run.Result(), err)
-	}
-}
-
 func TestALaterWriteOfARecordGetsAnErrorToo(t *testing.T) {
 	r, _ := tryServiceError(t, "-ERR unknown command '{}'", "lock first", errorAtSet(1), errorAtSet(2))
 	if r.Tried[1].Outcome != verdict.Kept || !r.Tried[2].HasLoss() || leavesErrorsUnchecked(r) {

@@ -35,7 +35,7 @@ func TestOnlyAKeyAndAValueAreRefused(t *testing.T) {
 		for form, saved := range savedForms(object + "\n" + text + "\n") {
 			file := dataFile(t, "records.json", saved)
 			for _, keyField := range []string{"", "key"} {
-				got, _, err := readData(&config.Settings{Data: file, KeyField: keyField}, true)
+				got, _, err := readData(&config.Settings{Data: file, KeyField: keyField})
 				if isRefused && (links(err) != 1 || !strings.Contains(err.Error(), "line 2:")) || !isRefused && len(got) != 1+records {
 					t.Errorf("%q in %s, with the key field %q: %d records and %v", text, form, keyField, len(got), err)
 				}
@@ -60,8 +60,8 @@ func TestAKeyAndAValueGetOneLinkFromEachReader(t *testing.T) {
 		for _, value := range []string{`{"order":1,"item":"pen"}`, `[1]`, `"pen"`, `null`} {
 			for form, text := range savedForms(key + "\t" + value + "\n") {
 				file := dataFile(t, "records.txt", text)
-				_, _, asRecords := readData(&config.Settings{Data: file}, true)
-				_, _, asValues := readData(&config.Settings{Data: file, KeyField: "order"}, true)
+				_, _, asRecords := readData(&config.Settings{Data: file})
+				_, _, asValues := readData(&config.Settings{Data: file, KeyField: "order"})
 				_, asFixture := fixture.Read(bytes.NewReader(text))
 				for reader, err := range map[string]error{"try": asRecords, "--key-field": asValues, "fixture": asFixture} {
 					if links(err) != 1 {
@@ -88,7 +88,7 @@ func TestOtherMistakesGetNoAdviceOnTheConsoleProducer(t *testing.T) {
 	} {
 		_, err := fixture.Read(strings.NewReader(c.text))
 		if c.name != "fixture" {
-			_, _, err = readData(&config.Settings{Data: dataFile(t, c.name, []byte(c.text)), KeyField: c.keyField}, true)
+			_, _, err = readData(&config.Settings{Data: dataFile(t, c.name, []byte(c.text)), KeyField: c.keyField})
 		}
 		if message := fmt.Sprint(err); !strings.Contains(message, c.cause) || strings.Contains(message, "console producer") {
 			t.Errorf("%q as %s: %v, want only %s", c.text, c.name, err, c.cause)
@@ -99,7 +99,7 @@ func TestOtherMistakesGetNoAdviceOnTheConsoleProducer(t *testing.T) {
 func TestAFixtureCanHaveTwoObjectsWithATabBetween(t *testing.T) {
 	for _, first := range []string{`{"topic":"orders"}`, `{"topic":"orders","value":"a"}`} {
 		file := dataFile(t, "shop.jsonl", []byte(first+"\t"+`{"topic":"orders","value":"b"}`))
-		if _, prepared, err := readData(&config.Settings{Data: file}, true); prepared == nil {
+		if _, prepared, err := readData(&config.Settings{Data: file}); prepared == nil {
 			t.Errorf("%s: %v", first, err)
 		}
 	}
@@ -110,12 +110,5 @@ func TestACutLineIsNoKeyAndValue(t *testing.T) {
 	head.text.WriteString("{}" + strings.Repeat(" ", maxFixture) + "\n{}\t{}")
 	if err := head.checkLines(); err != nil {
 		t.Error(err)
-	}
-}
-
-func TestAStoredTryKeepsTheRecordsThatItHad(t *testing.T) {
-	file := dataFile(t, "records.json", []byte("{\"id\":1}\t{\"id\":2}\n"))
-	if o, err := againOptions(&config.Settings{Data: file, KeyField: "id"}); len(o.Input) != 2 {
-		t.Errorf("%d records and %v, want 2", len(o.Input), err)
 	}
 }

@@ -28,26 +28,19 @@ import (
 const maxFixture = 16 << 20
 
 // tryOptions returns the options of oncelog try for the settings, including the input that it reads from --data.
-func tryOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, true) }
-
-// againOptions returns the options that repeat a run of a stored try. It reads --data in the form that the try did, because
-// earlier releases took fewer files for fixtures, and read a line with a key and a value as two records.
-func againOptions(s *config.Settings) (try.Options, error) { return optionsWithInput(s, false) }
-
-func optionsWithInput(s *config.Settings, isNew bool) (o try.Options, err error) {
+func tryOptions(s *config.Settings) (o try.Options, err error) {
 	o = try.Options{Settings: *s, Store: tries()}
 	o.Encoder = func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
 		return records.EncoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
 	}
 	if s.Data != "" {
-		o.Input, o.Fixture, err = readData(s, isNew)
+		o.Input, o.Fixture, err = readData(s)
 	}
 	return o, err
 }
 
-// readData reads the --data file. It returns either the records for each input topic, or a fixture. isNew is false
-// for the settings of a stored try.
-func readData(s *config.Settings, isNew bool) (input []*kgo.Record, _ *fixture.Prepared, err error) {
+// readData reads the --data file. It returns either the records for each input topic, or a fixture.
+func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err error) {
 	file, err := os.Open(s.Data)
 	if err != nil {
 		return nil, nil, cli.Usage("--data: %w", err)
@@ -56,7 +49,7 @@ func readData(s *config.Settings, isNew bool) (input []*kgo.Record, _ *fixture.P
 	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
 		input, err = readCSVWithKey(textfile.NewReader(file, records.MaxInputLine), s.KeyField)
 	} else {
-		d := &jsonData{settings: s, mayBeFixture: (isNew || s.Fixture) && s.KeyField == "", topics: map[string]bool{}}
+		d := &jsonData{settings: s, topics: map[string]bool{}}
 		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
 			err = nil
 		}
@@ -64,9 +57,7 @@ func readData(s *config.Settings, isNew bool) (input []*kgo.Record, _ *fixture.P
 			prepared, err := readTryFixture(s, io.MultiReader(&d.head.text, file))
 			return nil, prepared, err
 		}
-		if input = d.records; isNew {
-			err = cmp.Or(d.head.checkLines(), err)
-		}
+		input, err = d.records, cmp.Or(d.head.checkLines(), err)
 	}
 	switch {
 	case err != nil:

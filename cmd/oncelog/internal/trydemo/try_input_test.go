@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
 func TestReadInput(t *testing.T) {
@@ -42,7 +43,7 @@ func TestReadInput(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, _, err := readData(&config.Settings{Data: file}, true)
+		records, _, err := readData(&config.Settings{Data: file})
 		var got []string
 		for _, r := range records {
 			got = append(got, string(r.Key)+"="+string(r.Value))
@@ -76,7 +77,7 @@ func TestReadInputWithAKeyField(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, _, err := readData(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema}, true)
+		records, _, err := readData(&config.Settings{Data: file, KeyField: c.field, Schema: c.schema})
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprintf("%s=%s", records[0].Key, records[0].Value)
@@ -132,16 +133,25 @@ func TestWhichFilesAreFixtures(t *testing.T) {
 
 func TestARepeatedRunGetsTheInputOfItsTry(t *testing.T) {
 	const order = `{"topic":"orders","key":"a","value":"1"}` + "\n"
-	for _, second := range []string{`{"topic":"refunds","key":"b","value":"2"}`, `{"topic":"receipts"}`, order} {
-		file := filepath.Join(t.TempDir(), "data.jsonl")
-		if err := os.WriteFile(file, []byte(order+second), 0o600); err != nil {
-			t.Fatal(err)
+	for _, c := range []struct {
+		second     string
+		wasFixture bool
+		want       string
+	}{
+		{order, false, "2 records <nil>"},
+		{order, true, "a fixture"},
+		{`{"topic":"receipts"}`, true, "a fixture"},
+		{`{"topic":"receipts"}`, false, "run the try again"},
+		{`{"topic":"refunds","key":"b","value":"2"}`, false, "run the try again"},
+	} {
+		settings := config.Settings{Data: dataFile(t, "data.jsonl", []byte(order+c.second)), Inputs: []string{"orders"}, Fixture: c.wasFixture}
+		o, err := againOptions(&verdict.Result{Settings: settings})
+		got := fmt.Sprint(len(o.Input), " records ", err)
+		if o.Fixture != nil && err == nil {
+			got = "a fixture"
 		}
-		for wasFixture, want := range map[bool]int{false: 2, true: 0} {
-			o, err := againOptions(&config.Settings{Data: file, Inputs: []string{"orders"}, Fixture: wasFixture})
-			if err != nil || len(o.Input) != want || (o.Fixture != nil) != wasFixture {
-				t.Errorf("with %s, stored as a fixture: %t: got %d plain records and %v, want %d", second, wasFixture, len(o.Input), err, want)
-			}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("with %s, stored as a fixture: %t: %s, want %s", c.second, c.wasFixture, got, c.want)
 		}
 	}
 }

@@ -25,8 +25,7 @@ var errEnough = errors.New("the rest of the file is not needed")
 
 // A jsonData collects the objects of a --data file, and the signs that it is a fixture.
 type jsonData struct {
-	settings     *config.Settings
-	mayBeFixture bool
+	settings *config.Settings
 
 	head     fileHead
 	records  []*kgo.Record   // at most one more than try.MaxInput
@@ -71,7 +70,7 @@ func (d *jsonData) add(text []byte) error {
 		return err
 	}
 	fields = inLowerCase(fields)
-	if d.declares = d.mayBeFixture && isDeclaration(fields); d.declares {
+	if d.declares = d.settings.KeyField == "" && isDeclaration(fields); d.declares {
 		return errEnough
 	}
 	record, err := d.decode(text, fields)
@@ -146,7 +145,7 @@ func isDeclaration(fields map[string]json.RawMessage) bool {
 func (d *jsonData) isFixture() bool {
 	s := d.settings
 	switch {
-	case !d.mayBeFixture:
+	case s.KeyField != "":
 		return false
 	case d.declares, s.Fixture:
 		return true

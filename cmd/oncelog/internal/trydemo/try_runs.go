@@ -80,6 +80,9 @@ func findRun(a *cli.App, name, number string) (*verdict.Result, int, error) {
 			fmt.Fprintf(a.Err, "oncelog: the newest try failed, so this is run %d of %s: %s\n", n, r.Try, strings.Join(r.Settings.Program, " "))
 		}
 	}
+	if err := r.CheckFormat(); err != nil {
+		return nil, 0, cli.Usage("%w", err)
+	}
 	last := r.LastRun()
 	if last == 0 && number != "0" {
 		return nil, 0, cli.Usage("this try has only run 0, without a failure: %s", r.Problem)
@@ -93,11 +96,20 @@ func findRun(a *cli.App, name, number string) (*verdict.Result, int, error) {
 	return r, n, nil
 }
 
+// againOptions returns the options that repeat a run of r. It fails if --data now gives other input.
+func againOptions(r *verdict.Result) (try.Options, error) {
+	o, err := tryOptions(&r.Settings)
+	if err == nil && o.Fixture != nil && !r.Settings.Fixture {
+		err = cli.Usage("--data %s is a fixture, but the try %s did not read it as one: run the try again", r.Settings.Data, r.Try)
+	}
+	return o, err
+}
+
 func tryAgain(ctx context.Context, a *cli.App, r *verdict.Result, n int) error {
 	if n == 0 {
 		return cli.Usage("RUN must be 1 to %d: run 0 is the one without a failure", len(r.Tried))
 	}
-	o, err := againOptions(&r.Settings)
+	o, err := againOptions(r)
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func (e *Observation) Assess() []Wrong {
 	all := Compare(usual, yields)
 	for i := range usual {
 		want := &usual[i]
-		if want.IsEmpty() || want.Values == nil || e.Yields[i].Values == nil { // earlier releases stored none
+		if want.IsEmpty() || want.Values == nil || e.Yields[i].Values == nil { // they are only counted
 			continue
 		}
 		at := slices.IndexFunc(all, func(w Wrong) bool { return w.Effect == want.Effect })

@@ -54,7 +54,7 @@ func TestWhoGetsTheClosingFailures(t *testing.T) {
 	}
 }
 
-// Scripts rely on the failures that --runs and --seed choose. The list is that of the releases without closing failures.
+// Scripts rely on the failures that --runs and --seed choose.
 func TestASeedKeepsItsFailures(t *testing.T) {
 	l, s := relay()
 	s.Seed, s.Runs = 1, 8

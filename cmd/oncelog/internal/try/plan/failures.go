@@ -72,7 +72,6 @@ const (
 	KillBefore   Act = "kill-before"
 	KillApplied  Act = "kill-applied"
 	KillAnswered Act = "kill-answered"
-	Repeat       Act = "repeat"
 	Pause        Act = "zombie"
 	LongPause    Act = "zombie-long"
 	KillNewGroup Act = "kill-new-group"
@@ -161,14 +160,6 @@ func reads(_ *story.Step, _ *Learned, s *config.Settings) bool { return len(s.In
 // StaysInGroup reports whether the program reads a topic, and keeps running after its work.
 func StaysInGroup(_ *story.Step, l *Learned, s *config.Settings) bool {
 	return len(s.Inputs) > 0 && l.Stays
-}
-
-// Acts returns the names of all kinds of failure.
-func Acts() (all []Act) {
-	for i := range kinds {
-		all = append(all, kinds[i].act)
-	}
-	return all
 }
 
 // KindOf returns the definition of the failure named a, such as "kill-before", or an error if there is none.

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -53,7 +54,6 @@ var gaps = []struct{ acts, apis, why string }{
 	{"lose-request lose-answer move kill-broker", fetches, "a fetch changes no result, and its client repeats it unseen"},
 	{"lose-request kill-broker", insideTxn + startup, "the client retries as after lose-answer, which is tried there"},
 	{"move", "JoinGroup", "the client looks for the coordinator as after lose-answer, and has no records yet"},
-	{"repeat", rest, "only the client repeats a request, which lose-answer causes"},
 	{"rebalance", fetches + services + insideTxn + "ShareAcknowledge", "rebalance-amid-input moves the partitions amid the work"},
 	{"rebalance-amid-input", services + insideTxn + "Produce OffsetCommit ShareAcknowledge", "the step only starts it; input keeps coming"},
 	{"zombie", fetches + addToTxn, "the instance is paused at the write or commit that follows"},
@@ -81,6 +81,19 @@ func TestEachEmptyCellHasAReason(t *testing.T) {
 			if _, tried := k.priorities[api]; !tried && reasons[string(k.act)+api]+reasons[string(k.act)+rest] == "" {
 				t.Errorf("%s is not tried at %s, and gaps has no reason", k.act, api)
 			}
+		}
+	}
+}
+
+func TestTheManualListsEachKind(t *testing.T) {
+	page, err := os.ReadFile("../../../../../docs/reference/try.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(page), "\n## What fails\n")
+	for _, k := range kinds {
+		if !strings.Contains(table, "`"+string(k.act)+"`") {
+			t.Errorf("the section What fails lacks %s", k.act)
 		}
 	}
 }

@@ -320,13 +320,6 @@ var kinds = []Kind{
 		applies:  getsResponse,
 		Survived: true,
 	},
-	{ // No plan has it, because a request reaches Kafka twice only if its client sends it twice. Stored runs can be repeated.
-		act:   Repeat,
-		what:  "%s reached the broker twice",
-		Needs: needs(judge.NeedsHit),
-		Rank:  2,
-		rule:  "duplicate",
-	},
 	{ // The program finds the new leader or coordinator, and sends the request again.
 		act:   "move",
 		what:  "the broker refused %s, as if it were no longer the leader or coordinator",

@@ -74,10 +74,3 @@ func TestALongPauseNeedsADatabaseAndAGroup(t *testing.T) {
 		t.Errorf("the pause lasts %v", l.LongPause())
 	}
 }
-
-func TestNoPlanRepeatsARequest(t *testing.T) {
-	l := &Learned{Stays: true, Steps: []story.Step{{API: "Produce", Topic: "receipts", Nth: 1}}}
-	if got := stepsOf(Choose(l, &config.Settings{Inputs: []string{"orders"}, Runs: 1000}), Repeat); got != nil {
-		t.Errorf("repeated: %q", got)
-	}
-}

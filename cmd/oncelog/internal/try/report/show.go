@@ -51,7 +51,7 @@ func WritePage(s verdict.Store, r *verdict.Result, n int, again *verdict.Run) (f
 	}
 	snap, err := verdict.ReadSnapshot(filepath.Join(dir, verdict.SnapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", &NoPageError{"an older oncelog made it. Repeat it: " + r.Settings.AgainCommand(n) + " --try " + r.Try}
+		return "", &NoPageError{"its snapshot of the brokers is missing. Repeat it: " + r.Settings.AgainCommand(n) + " --try " + r.Try}
 	}
 	if err != nil {
 		return "", err
@@ -67,7 +67,9 @@ func WritePage(s verdict.Store, r *verdict.Result, n int, again *verdict.Run) (f
 	if err != nil {
 		return "", err
 	}
-	event.Upgrade(events)
+	if lacksTransit(events) {
+		return "", &NoPageError{"another version of oncelog has saved its events, so run the try again"}
+	}
 	events = slices.DeleteFunc(events, func(e event.Event) bool { return e.N > snap.State.Event || !ofProgram(&e) })
 	if len(events) == 0 {
 		return "", &NoPageError{"its brokers' events are gone from " + filepath.Join(dir, verdict.EventsFile)}
@@ -80,14 +82,17 @@ func WritePage(s verdict.Store, r *verdict.Result, n int, again *verdict.Run) (f
 	return file, errors.Join(page.Save(f, show(r, run, snap, story, events)), f.Close())
 }
 
+// lacksTransit reports whether faults have hit requests, but no event states what became of one.
+func lacksTransit(events []event.Event) bool {
+	return slices.ContainsFunc(events, func(e event.Event) bool { return e.Kind == event.Fault && e.API >= 0 }) &&
+		!slices.ContainsFunc(events, func(e event.Event) bool { return e.Forwarded != "" })
+}
+
 // show assembles the data for the HTML page of a run that broke a guarantee: the brokers' state, the events, their
 // explanations, and the account of what went wrong. Events are explained here; the explanations of batches come from
 // the snapshot. events must not be empty.
 func show(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []story.Line, events []event.Event) *Shown {
 	starts := StartsOf(lines)
-	if len(starts) == 0 {
-		starts = story.StartsByTime(lines, events, snap.Began)
-	}
 	if slices.ContainsFunc(lines, func(l story.Line) bool { return l.Program > 1 }) {
 		NameStarts(events, starts)
 	}
@@ -108,7 +113,7 @@ func show(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []s
 			harm = judge.Lost
 		}
 		for _, c := range run.Causes {
-			if c.Harm == harm || c.Harm == "" { // earlier releases did not store it
+			if c.Harm == harm {
 				a.Text += " " + c.What
 				a.Do = c.Advice
 				break

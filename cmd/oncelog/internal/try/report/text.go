@@ -200,7 +200,7 @@ func harm(r *verdict.Run, effect string) string {
 func writeCauses(w io.Writer, causes []judge.Cause) {
 	for _, c := range causes {
 		why := "Why"
-		if len(causes) > 1 && c.Harm != "" && c.Harm != judge.Aborted { // earlier releases did not store it
+		if len(causes) > 1 && c.Harm != "" && c.Harm != judge.Aborted {
 			why = map[judge.Harm]string{judge.Lost: "Why lost", judge.Doubled: "Why duplicated"}[c.Harm]
 		}
 		fmt.Fprintf(w, "  %s: %s %s\n", why, c.What, c.Advice)

@@ -28,12 +28,13 @@ const anyWrite = "write"
 
 // WriteStep returns the step of the first write to a service of --uses, whichever request carries it. A driver may
 // prepare a statement in one request and execute it in another. If keyed is true, only writes that name a record count.
+// The caller sets its Target.
 func WriteStep(service string, keyed bool) Step {
 	return Step{API: APIRequest, Service: service, Word: anyWrite, Keyed: keyed, Nth: 1}
 }
 
-// IsWrite reports whether s is a WriteStep. If it has a target, Nth counts the writes of one record, so that it does not
-// depend on the size of a batch.
+// IsWrite reports whether s is a WriteStep. Its Nth counts the writes of one record, so that it
+// does not depend on the size of a batch.
 func (s Step) IsWrite() bool { return s.Word == anyWrite }
 
 // OnlyReads reports whether the step's command, such as SELECT or BEGIN, is unlikely to change a result.
@@ -51,12 +52,10 @@ func (s Step) String() string {
 	switch {
 	case s.API == APIPost:
 		return fmt.Sprintf("the %s POST", ordinal(s.Nth))
-	case s.IsWrite() && s.Target != "" && s.Keyed:
-		return fmt.Sprintf("a record's %s %s to %s", ordinal(s.Nth), s.Target, s.Service)
-	case s.IsWrite() && s.Target != "":
-		return fmt.Sprintf("the %s %s to %s", ordinal(s.Nth), s.Target, s.Service)
 	case s.IsWrite() && s.Keyed:
-		return fmt.Sprintf("the %s write of a record to %s", ordinal(s.Nth), s.Service)
+		return fmt.Sprintf("a record's %s %s to %s", ordinal(s.Nth), s.Target, s.Service)
+	case s.IsWrite():
+		return fmt.Sprintf("the %s %s to %s", ordinal(s.Nth), s.Target, s.Service)
 	case s.Keyed:
 		return fmt.Sprintf("the %s request to %s that names a record", ordinal(s.Nth), s.Service)
 	case s.Target != "":
@@ -101,7 +100,7 @@ func ordinal(n int) string {
 
 // Match returns the conditions of a fault rule that select this step's request, such as ` api=Produce nth=2`.
 func (s *Step) Match() string {
-	if s.IsWrite() && s.Target != "" {
+	if s.IsWrite() {
 		return fmt.Sprintf(" client=%q topic=%q nth=1", s.Service, s.NumberedLabel())
 	}
 	if s.Service != "" { // exchange.count describes such requests to the rules

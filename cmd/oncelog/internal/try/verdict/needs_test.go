@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -18,8 +19,24 @@ func withoutSituation(n int, act plan.Act, lost int) Run {
 	return r
 }
 
+// documentedActs returns the kinds of failure in the manual's table. A test of package plan shows that it has all.
+func documentedActs(t *testing.T) (all []plan.Act) {
+	t.Helper()
+	page, err := os.ReadFile("../../../../../docs/reference/try.md")
+	_, table, found := strings.Cut(string(page), "\n## What fails\n")
+	if err != nil || !found {
+		t.Fatalf("the manual has no table of failures: %v", err)
+	}
+	for word := range strings.SplitSeq(table, "`") {
+		if _, err := plan.KindOf(plan.Act(word)); err == nil && !slices.Contains(all, plan.Act(word)) {
+			all = append(all, plan.Act(word))
+		}
+	}
+	return all
+}
+
 func TestNoKindOfFailureCountsWithoutItsSituation(t *testing.T) {
-	for _, act := range plan.Acts() {
+	for _, act := range documentedActs(t) {
 		if r := withoutSituation(1, act, 0); !r.LacksSituation() || r.Judged() || r.Problem == "" {
 			t.Errorf("%s is %s; give its row Needs", act, r.Outcome)
 		}

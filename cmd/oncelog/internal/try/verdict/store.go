@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/internal/textfile"
 )
@@ -127,6 +128,21 @@ func (s Store) Load(try string) (*Result, error) {
 	return r, nil
 }
 
+// CheckFormat returns an error if the stored try r lacks what it takes to show or repeat its runs:
+// its verdict lists no hazards, a kind of failure is unknown, or a write does not name its command.
+func (r *Result) CheckFormat() error {
+	lacksHazards := len(r.Effects) > 0 && len(r.UncheckedHazards) == 0 // some apply to every program
+	hasUnknownFailure := slices.ContainsFunc(r.Tried, func(one Run) bool {
+		f := one.Failure
+		_, err := plan.KindOf(f.Act)
+		return err != nil && f.Act != plan.Nothing || f.Step.IsWrite() && f.Step.Target == ""
+	})
+	if lacksHazards || hasUnknownFailure {
+		return fmt.Errorf("another version of oncelog has saved the try %s, in a form that this one cannot use: run the try again", r.Try)
+	}
+	return nil
+}
+
 // NewestWithRun returns the newest stored result that has a run with this number, or nil if none has.
 func (s Store) NewestWithRun(run int) (*Result, error) {
 	names, err := s.names()
@@ -174,17 +190,8 @@ func (s Store) Story(try string, run int) (lines []story.Line, err error) {
 }
 
 // ReadStory returns the story in the directory of a run.
-func ReadStory(dir string) (lines []story.Line, err error) {
-	lines, err = ReadLines[story.Line](filepath.Join(dir, StoryFile))
-	if err != nil {
-		return nil, err
-	}
-	for i := range lines {
-		if err := lines[i].FromSentences(); err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", filepath.Join(dir, StoryFile), i+1, err)
-		}
-	}
-	return lines, nil
+func ReadStory(dir string) ([]story.Line, error) {
+	return ReadLines[story.Line](filepath.Join(dir, StoryFile))
 }
 
 // WriteLines creates the file name and writes each element of all as one line of JSON.

@@ -141,12 +141,7 @@ func simpler(runs []Run, a, b int, size func(judge.Wrong) int) int {
 	if a == 0 {
 		return b
 	}
-	rank := func(n int) int {
-		if k, err := plan.KindOf(runs[n-1].Failure.Act); err == nil {
-			return k.Rank
-		}
-		return 0 // a failure of another release of oncelog
-	}
+	rank := func(n int) int { return runs[n-1].Failure.Kind().Rank }
 	mixed := func(n int) int {
 		found := judge.Incidents(runs[n-1].Effects...)
 		if slices.ContainsFunc(found, func(f judge.Incident) bool { return f.Lost != found[0].Lost }) {

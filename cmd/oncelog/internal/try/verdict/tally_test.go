@@ -39,8 +39,6 @@ func TestUncommittedRecordsKeepTheGuarantee(t *testing.T) {
 }
 
 func TestJudge(t *testing.T) {
-	twice := judged(1, Broken, 0, 1)
-	twice.Failure.Act = plan.Repeat
 	replaced := judged(1, Broken, 0, 1)
 	replaced.Failure.Act = "zombie"
 	for name, c := range map[string]struct {
@@ -52,7 +50,6 @@ func TestJudge(t *testing.T) {
 		"neither":           {1, []Run{judged(1, Kept, 0, 0)}, EffectivelyOnce, 0, 0},
 		"lost":              {3, []Run{judged(1, Broken, 3, 0), judged(2, Broken, 1, 0), judged(3, Broken, 1, 0)}, AtMostOnce, 2, 0},
 		"doubled":           {2, []Run{judged(1, Kept, 0, 0), judged(2, Broken, 0, 1)}, AtLeastOnce, 0, 2},
-		"arrived twice":     {2, []Run{twice, judged(2, Broken, 0, 3)}, AtLeastOnce, 0, 2},
 		"a second instance": {2, []Run{replaced, judged(2, Broken, 0, 3)}, AtLeastOnce, 0, 2},
 		"both":              {2, []Run{judged(1, Broken, 1, 0), judged(2, Broken, 0, 1)}, None, 1, 2},
 		"other failures do not count": {1, []Run{judged(1, Kept, 0, 0), judged(2, Crashed, 5, 0), judged(3, Late, 5, 0),
@@ -133,7 +130,7 @@ func TestRunsWithoutTheirFailureAreCounted(t *testing.T) {
 // simpler prefers a run with a plain kill to one with a rarer failure as the example, even if it duplicated more
 // records. That number is random, and must not decide which cause is named.
 func TestAKillExplainsBest(t *testing.T) {
-	for _, act := range []plan.Act{"expire-locks", "stop", "rebalance", "zombie", plan.Repeat, plan.KillAnswered} {
+	for _, act := range []plan.Act{"expire-locks", "stop", "rebalance", "zombie", plan.KillAnswered} {
 		runs := []Run{
 			{N: 1, Failure: plan.Failure{Act: act}, Effects: []judge.Wrong{{Doubled: []string{"a"}}}},
 			{N: 2, Failure: plan.Failure{Act: plan.KillApplied}, Effects: []judge.Wrong{{Doubled: []string{"a", "b"}}}},

@@ -19,7 +19,7 @@ func hitBy(act plan.Act, api string) Run {
 }
 
 func TestEachKindOfFailureHasWordsIfItHappened(t *testing.T) {
-	for _, act := range plan.Acts() {
+	for _, act := range documentedActs(t) {
 		words := func(change func(*Run)) []string {
 			r := &Result{Tried: []Run{hitBy(act, story.APIRequest)}}
 			change(&r.Tried[0])
