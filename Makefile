@@ -68,7 +68,7 @@ test-all: ## run the short and the long tests, with new seeds and in random orde
 	$(call run_all_tests,$(if $(RUN),-run '$(value RUN)') $(or $(PKG),$(LONGEST) ./...))
 
 # It also checks which package imports which (cmd/layers_test.go) and go.mod.
-check: build ## run the linters of Go, and check that earlier releases stay compatible
+check: build ## run the linters of Go, and the tests of the tools
 	@! $(MAKE) -n help 2>&1 | grep 'overriding recipe'
 	@test -z "$$(gofmt -l .)" || { echo "gofmt -w these:"; gofmt -l .; exit 1; }
 	$(GO) vet ./...
@@ -260,9 +260,6 @@ idle3: ## measure the CPU time of three brokers with 1,000 unused partitions
 
 ##@ Compare with Kafka: other clients and other brokers
 
-conform: ## run the conformance suite against BROKERS
-	$(GO) test -count=1 ./conformance -args -brokers $(BROKERS)
-
 matrix: build ## run the conformance suite against oncelog, Kafka and two mocks; write docs/results/conformance-matrix.md
 	tools/matrix.sh
 
@@ -345,12 +342,12 @@ released: build ## serve data directories that earlier releases wrote, and check
 listeners: ## try every mix of security protocols for the three listeners of a broker
 	$(GO) test -count=1 -run '^TestNoListenerIsMoreOpenThanItsSettings$$' -timeout 30m ./cmd/oncelog/e2e -listeners
 
-rolling: build ## upgrade and downgrade three brokers under load; OLD=program is the earlier release
+rolling: build ## upgrade and downgrade three brokers under load; OLD=program is the previous release, 616dea48 or later
 	tools/rolling.sh $(OLD)
 
-record-release: build ## record the release NAME for released and check; commit what it writes
+record-release: build ## name the release NAME in the manual; with DATA=1, also record its data for make released
 	$(if $(NAME),,$(error NAME is missing, such as NAME=v1.2.0))
-	$(GO) test -count=1 -run '^TestRecord$$' ./broker/brokertest/released -program $(CURDIR)/bin/oncelog -release $(NAME)
+	$(if $(DATA),$(GO) test -count=1 -run '^TestRecord$$' ./broker/brokertest/released -program $(CURDIR)/bin/oncelog -release $(NAME))
 	tools/release/docs.sh $(NAME)
 
 govulncheck: ## look for known vulnerabilities in dependencies; asks vuln.go.dev

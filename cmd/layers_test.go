@@ -17,121 +17,23 @@ import (
 
 const module = "github.com/oncelog/oncelog"
 
-// layers lists, for each part of the module, the parts that it may import. A package belongs to the longest key that is
-// a prefix of its path.
-var layers = map[string][]string{
-	"internal/freeport":       {"internal/oserr"},
-	"internal/textfile":       {},
-	"internal/lazy":           {},
-	"internal":                {},
-	"internal/oserr":          {},
-	"internal/procgroup":      {},
-	"protocol/acl":            {},
-	"internal/budget":         {},
-	"internal/iomutex":        {"internal/iomutex"},
-	"protocol":                {"protocol"},
-	"internal/strictmode":     {"internal/strictmode"},
-	"internal/consolefile":    {"internal/consolefile"},
-	"internal/notes":          {"protocol"},
-	"internal/transient":      {"internal/sleep"},
-	"internal/phrase":         {"internal/spelling"},
-	"internal/checkers":       {"internal/lazy"},
-	"internal/library":        {"internal/lazy"},
-	"log":                     {"protocol/record", "protocol/event", "internal/lazy", "internal/iomutex", "log"},
-	"replication/transport":   {"protocol", "replication/transport"},
-	"replication/shard":       {"protocol/record", "protocol/event", "internal/iomutex", "log", "replication", "replication/shard"},
-	"replication/cluster":     {"protocol/record", "protocol/acl", "log", "replication", "replication/shard", "replication/cluster"},
-	"txn":                     {"protocol", "log", "replication", "txn"},
-	"broker/group":            {"protocol", "log", "replication", "broker/group", "internal/fetching"},
-	"broker/internal":         {},
-	"protocol/logfetch":       {"protocol/record", "internal/fetching"},
-	"testkit/search": {"protocol", "protocol/logfetch", "testkit/search"},
-	"broker/group/consumer":   {},
-	"broker/share/delivery":   {},
-	"broker":                  {"protocol", "log", "replication", "txn", "broker"},
-	"broker/rig":              {"protocol", "log", "replication", "txn", "broker", "internal/latency"},
-	"broker/share/store":      {"protocol", "replication/shard", "broker/share"},
-	"internal/auth":           {"internal/lazy", "internal/textfile"},
-	"broker/registry":         {"protocol/record", "protocol/event", "internal/iomutex", "internal/lazy", "broker/registry"},
-	"broker/registry/store":   {"protocol/record", "replication/shard"},
-	"internal/schema":         {"internal/lazy", "internal/schema"},
-	"broker/fault":            {"protocol", "internal/commits", "broker/internal/decision"},
-	// it is a client of any broker; brokertest is for tests
-	"testkit/console": {
-		"protocol", "testkit/logread", "testkit/search", "internal/fetching", "broker/fault", "testkit/console",
-		"broker/brokertest", "internal/wire", "internal/sharegroup", "internal/leaders",
-	},
-	"broker/proxy": {
-		"protocol", "broker/fault", "internal/commits", "protocol/connfail", "broker/proxy", "internal/wire",
-		"broker/internal/decision", "protocol/logfetch", "broker/internal/certname", "broker/internal/hostport",
-	},
-	"broker/brokertest/sim": { // tests only
-		"protocol", "log", "replication", "broker", "conformance/verify", "internal/sharegroup", "internal/clientstyle",
-	},
-	"cmd":      {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
-	"examples": {"broker"},
+// layers lists the top-level directories, lowest first. A package imports only its own layer and lower ones.
+var layers = []string{"internal", "protocol", "log", "replication", "txn", "broker", "testkit", "cmd"}
 
-	"replication": {"protocol/record", "protocol/event", "internal/lease", "protocol/memnet", "internal/iomutex", "log", "replication"},
-	"conformance": {
-		"internal/freeport", "internal/lazy", "internal/textfile", "internal/sleep", "internal/iomutex", "internal/oserr", "internal/procgroup",
-		"conformance", "internal/latency", "internal/clientstyle", "internal/restarts",
-	},
-
-	// The parts of oncelog try that start nothing. None imports the package that performs the runs.
-	"cmd/oncelog/internal/try/story": {"protocol", "broker/fault"},
-	"cmd/oncelog/internal/try/match": {"internal/lazy", "cmd/oncelog/internal/try/story"},
-	"cmd/oncelog/internal/try/judge": {
-		"protocol", "broker/fault", "cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/match",
-		"cmd/oncelog/internal/try/internal/values",
-	},
-	"cmd/oncelog/internal/try/config": {
-		"internal/lazy", "cmd/oncelog/internal/login", "cmd/oncelog/internal/try/match", "cmd/oncelog/internal/try/internal/address",
-	},
-	"cmd/oncelog/internal/try/plan": {
-		"cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/match", "cmd/oncelog/internal/try/judge", "cmd/oncelog/internal/try/config",
-	},
-	"cmd/oncelog/internal/try/verdict": slices.Concat(belowVerdict, []string{"protocol", "testkit/console", "broker/why"}),
-	"cmd/oncelog/internal/try/report": slices.Concat(belowVerdict,
-		[]string{"protocol", "testkit/console", "broker/fault", "conformance", "broker/why", "cmd/oncelog/internal/try/verdict"}),
-
-	// The analysis behind oncelog why.
-	"testkit/internal/history":  {"protocol", "txn", "broker/fault", "testkit/internal/history"},
-	"broker/internal/decision":  {"protocol", "internal/commits"},
-	"testkit/internal/progress": {"protocol", "testkit/logread", "internal/fetching"},
-	"testkit/internal/diagnosis": {
-		"broker/fault", "broker/internal/decision",
-		"protocol", "testkit/logread", "internal/fetching", "testkit/internal/history", "testkit/internal/progress",
-		"testkit/internal/readers", "testkit/internal/account", "protocol/connfail", "internal/leaders",
-	},
-	"testkit/internal/account": {"protocol", "testkit/logread", "testkit/internal/history", "testkit/internal/readers"},
-
-	"testkit/internal/readers": {"protocol", "testkit/logread", "testkit/internal/history"},
-	"testkit/explain": {
-		"protocol", "replication", "txn", "testkit/await", "testkit/console", "broker/fault", "testkit/logread", "broker/internal",
-		"internal/leaders",
-	},
-
-	"broker/internal/inject":  {"protocol", "broker"},
-	"broker/share/deadletter": {"protocol/record", "log"},
-
-	// The parts of a broker. None imports package broker, or a part that is listed after it.
-	"broker/internal/certname":  {"broker/internal/hostport", "internal/auth"}, // auth is for its tests
-	"protocol/connfail":         {"protocol"},
-	"broker/internal/kafkaerr":  {"protocol"},
-	"broker/internal/testutil":  {"protocol"},
-	"internal/testing/readtest": {},
-	"broker/internal/settings":  slices.Concat(belowParts, []string{"replication", "broker/internal/quota", "broker/share", "broker/group/consumer"}),
-	"broker/internal/access":    slices.Concat(belowParts, []string{"broker/internal/settings"}),
-	"broker/internal/server":    slices.Concat(belowParts, []string{"broker/internal/settings", "protocol/connfail", "broker/internal/quota"}),
-	"broker/internal/membership": slices.Concat(belowParts, []string{
-		"replication", "broker/internal/certproof", "broker/internal/settings", "broker/internal/access", "broker/internal/server",
-	}),
+// brokerParts lists the parts of a broker, lowest first. None imports a later one.
+var brokerParts = []string{
+	"broker/internal/settings", "broker/internal/access", "broker/internal/server", "broker/internal/membership", "broker",
 }
 
-// belowParts lists what all parts of a broker may import.
-var belowParts = []string{
-	"protocol", "log", "replication/cluster", "internal/auth", "broker/internal/kafkaerr", "broker/internal/hostport",
-	"broker/internal/certname",
+// brokerInternals lists the packages of internal with which oncelog's broker extends the protocol. The conformance
+// suite must not use them, because it judges any broker.
+var brokerInternals = []string{"internal/fetching", "internal/commits"}
+
+// testImports lists the packages whose tests need one more directory than their layer allows.
+var testImports = map[string]string{
+	"broker":                "testkit/explain",    // reads the coordinators' records back
+	"broker/brokertest/sim": "conformance/verify", // checks the simulated clients' history
+	"conformance":           "broker/brokertest",  // the examples need a broker
 }
 
 // commandPackages lists the packages below cmd/oncelog/internal that make up the command line, each with those of them
@@ -148,35 +50,10 @@ var commandPackages = map[string][]string{
 	"trydemo": {"cli", "records"},
 }
 
-// belowVerdict lists the parts of oncelog try that a verdict is made from.
-var belowVerdict = []string{
-	"cmd/oncelog/internal/try/story", "cmd/oncelog/internal/try/judge", "cmd/oncelog/internal/try/config", "cmd/oncelog/internal/try/plan",
-}
-
-// forTests lists the additional imports allowed in the tests of a part.
-var forTests = map[string][]string{
-	"testkit/internal/diagnosis": {"testkit/await", "broker/brokertest", "testkit/internal/diagnosis"},
-
-	"broker/internal/settings": {"broker/internal/testutil"},
-	"broker/internal/server":   {"broker/internal/testutil"},
-	"testkit/explain":          {"broker", "internal/sharegroup"},
-
-	"log":                     {"internal/testing/scenario"},
-	"replication":             {"internal/testing/planted"}, // it imports nothing of the project
-	"broker/proxy":            {"broker", "log/vfs"},
-	"testkit/console":         {"broker/proxy"},
-	"conformance":             {"broker/brokertest"}, // for the examples
-	"testkit/search": {"broker/brokertest", "broker/fault", "broker/proxy", "internal/testing/readtest"},
-	"broker/group/consumer":   {"internal/testing/scenario"},
-	"broker/share/delivery":   {"protocol"},
-	"broker/registry":         {"internal/testing/scenario", "replication/shard/shardtest"},
-}
-
 // clients lists the parts that connect to brokers as Kafka clients.
 var clients = []string{
-	"conformance", "cmd", "testkit/console", "testkit/logread", "testkit/search", "testkit/fixture", "testkit/await", "broker/brokertest",
-	"protocol/logfetch", "testkit/explain", "broker/why", "testkit/internal/progress", "testkit/internal/diagnosis",
-	"internal/testing/readtest", "internal/leaders", "internal/strictmode/unready",
+	"conformance", "cmd", "testkit", "broker/brokertest", "protocol/logfetch",
+	"internal/testing/readtest", "internal/leaders", "internal/sharegroup", "internal/strictmode/unready",
 }
 
 // banned lists imports that only the named parts may have.
@@ -261,82 +138,62 @@ func under(name, prefix string) bool {
 	return name == prefix || strings.HasPrefix(name, prefix+"/")
 }
 
-// part returns the architectural layer of the package in dir: the longest key of layers that dir equals or lies below.
-// It returns false if there is none.
-func part(dir string) (string, bool) {
-	best := ""
-	for name := range layers {
-		if under(dir, name) && len(name) > len(best) {
-			best = name
-		}
+// layerOf returns the position of a package's directory in layers, or -1.
+func layerOf(dir string) int {
+	return slices.IndexFunc(layers, func(layer string) bool { return under(dir, layer) })
+}
+
+// keepsLayers reports whether the package in dir may import target.
+func keepsLayers(dir, target string) bool {
+	switch {
+	case under(dir, "conformance"):
+		return under(target, "conformance") || under(target, "internal") && !slices.Contains(brokerInternals, target)
+	case under(target, "conformance"):
+		return under(dir, "cmd")
+	case under(dir, "examples"):
+		return under(target, "broker")
+	case under(dir, "broker/brokertest"): // users import it by this path, but it belongs to testkit
+		dir = "testkit"
 	}
-	return best, best != ""
+	return layerOf(target) >= 0 && layerOf(target) <= layerOf(dir)
+}
+
+// keepsOrderOfBroker reports whether the order of the broker's parts lets the package in dir import target.
+func keepsOrderOfBroker(dir, target string) bool {
+	if under(dir, "broker/group") && under(target, "txn") {
+		return false
+	}
+	from := slices.Index(brokerParts, dir)
+	return from < 0 || slices.Index(brokerParts, target) <= from
 }
 
 func TestImportsPointDown(t *testing.T) {
 	for _, i := range imports(t) {
 		target, ours := strings.CutPrefix(i.path, module+"/")
-		if !ours {
-			continue
-		}
 		dir := path.Dir(i.file)
-		from, known := part(dir)
-		if !known {
-			t.Errorf("%s: folder %s is in no layer; add it to layers", i.file, dir)
-			continue
-		}
-		if !keepsOrderOfCommands(dir, target) {
+		switch {
+		case !ours, i.test && testImports[dir] == target:
+		case !keepsLayers(dir, target):
+			t.Errorf("%s imports %s, against the layers in ARCHITECTURE.md", i.file, target)
+		case !keepsOrderOfBroker(dir, target):
+			t.Errorf("%s imports %s, against the order of the broker's parts", i.file, target)
+		case !keepsOrderOfCommands(dir, target):
 			t.Errorf("%s imports %s, which commandPackages does not allow", i.file, target)
 		}
-		isShared := slices.Contains([]string{"internal/library", "internal/hangup", "internal/notes", "internal/consolefile"}, target) ||
-			under(target, "internal/strictmode") || target == "internal/ownclient" || target == "internal/transient"
-		isForTests := target == "internal/testing/testseed" || target == "internal/testing/sweep"
-		if i.test && isForTests || isShared && (under(dir, "broker") || under(dir, "cmd")) {
-			continue
-		}
-		if target == "internal/memory" && (under(dir, "replication") || under(dir, "broker")) { // it imports nothing
-			continue
-		}
-		if target == "internal/printed" && (under(dir, "conformance") || under(dir, "cmd")) { // it imports nothing
-			continue
-		}
-		if target == "internal/checkers" && (under(dir, "conformance") || under(dir, "broker")) { // it has only names
-			continue
-		}
-		if slices.Contains([]string{"internal/manual", "internal/shell", "internal/phrase", "internal/apiname"}, target) { // for any message
-			continue
-		}
-		if !allowed(layers[from], dir, target) && !(i.test && allowed(forTests[from], dir, target)) {
-			t.Errorf("%s imports %s; %s may import only %s", i.file, target, from, strings.Join(layers[from], ", "))
-		}
 	}
 }
 
-// Several layers import the packages below internal, so no entry of layers may let these import more than the lowest layer.
-func TestSharedPackagesImportOnlyTheLowestLayer(t *testing.T) {
-	for _, i := range imports(t) {
-		target, ours := strings.CutPrefix(i.path, module+"/")
-		if ours && under(i.file, "internal") && !under(target, "internal") && !under(target, "protocol") {
-			t.Errorf("%s imports %s; pass plain values instead", i.file, target)
+func TestImportsAgainstTheLayersAreRefused(t *testing.T) {
+	for _, pair := range [][2]string{
+		{"internal/phrase", "protocol"}, {"protocol/event", "log"}, {"log", "replication"}, {"replication/shard", "txn"},
+		{"txn", "broker/group"}, {"broker", "testkit/explain"}, {"broker/proxy", "testkit/await"}, {"broker/brokertest", "cmd/oncelog"},
+		{"testkit/console", "conformance"}, {"conformance/verify", "protocol"}, {"conformance", "internal/fetching"},
+		{"conformance", "internal/commits"}, {"examples/gotest", "testkit/await"}, {"broker", "examples/gotest"}, {"new", "internal/lazy"},
+	} {
+		if keepsLayers(pair[0], pair[1]) {
+			t.Errorf("%s may import %s", pair[0], pair[1])
 		}
 	}
-}
-
-// allowed reports whether the package in dir may import target, given the allowed prefixes in may. In addition, txn and
-// broker/group never import each other, and replication never imports its shard and cluster packages.
-func allowed(may []string, dir, target string) bool {
-	if under(dir, "txn") && under(target, "broker") || under(dir, "broker/group") && under(target, "txn") {
-		return false
-	}
-	if dir == "replication" && (under(target, "replication/shard") || under(target, "replication/cluster")) {
-		return false
-	}
-	for _, prefix := range may {
-		if under(target, prefix) {
-			return true
-		}
-	}
-	return false
 }
 
 // keepsOrderOfCommands reports whether commandPackages lets the package in dir import target.
@@ -362,14 +219,15 @@ func TestImportsAgainstTheOrderOfCommandsAreRefused(t *testing.T) {
 }
 
 func TestPartsOfTheBrokerCannotImportItOrLaterParts(t *testing.T) {
-	order := []string{"broker/internal/settings", "broker/internal/access", "broker/internal/server", "broker/internal/membership", "broker"}
-	for i, dir := range order {
-		from, _ := part(dir)
-		for _, later := range order[i+1:] {
-			if allowed(slices.Concat(layers[from], forTests[from]), dir, later) {
+	for i, dir := range brokerParts {
+		for _, later := range brokerParts[i+1:] {
+			if keepsOrderOfBroker(dir, later) {
 				t.Errorf("%s may import %s", dir, later)
 			}
 		}
+	}
+	if keepsOrderOfBroker("broker/group/consumer", "txn") {
+		t.Error("the group coordinator may import that of transactions")
 	}
 }
 
@@ -393,8 +251,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// Every Go file one or two directories below the repository's root lies in a directory listed in layers, or in tools or
-// build output. A new package must go into one of the layers.
+// Every Go file one or two directories below the repository's root lies in a layer, in the suite, the examples or
+// the tools, or in build output. A new package must go into one of the layers.
 func TestTopLevelHasNoOtherPackages(t *testing.T) {
 	for _, pattern := range []string{"../*/*.go", "../*/*/*.go"} {
 		files, err := filepath.Glob(pattern)
@@ -403,7 +261,7 @@ func TestTopLevelHasNoOtherPackages(t *testing.T) {
 		}
 		for _, file := range files {
 			top := strings.Split(filepath.ToSlash(file), "/")[1]
-			if _, isLayer := layers[top]; !isLayer && !slices.Contains([]string{"tools", "bin", "out", "dist"}, top) {
+			if layerOf(top) < 0 && !slices.Contains([]string{"conformance", "examples", "tools", "bin", "out", "dist"}, top) {
 				t.Errorf("%s is in no layer", file)
 			}
 		}

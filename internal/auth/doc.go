@@ -1,7 +1,5 @@
 // Package auth authenticates clients, by a certificate (TLS) or by a login (SASL).
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // It reads Kafka's settings, key stores, JAAS lines and tokens, and does not handle connections: a TLS provides
 // configurations for package crypto/tls, and an Exchange responds to the tokens of one login. Cryptography comes from
 // the standard library and from the libraries for SCRAM, JOSE and key stores.

@@ -1,7 +1,5 @@
 // Package budget limits the memory of responses, from the time a handler builds them until the client has read them.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // A broker has one Pool, and each connection an Account. The dispatcher counts every response before it is encoded.
 // A fetch chooses its size with ReserveWithin. A handler that returns much more for an element of its request than the element's size must use Map,
 // which counts while it builds.

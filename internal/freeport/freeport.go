@@ -1,7 +1,5 @@
 // Package freeport reserves ports for brokers that may be down for a while, and then need the same port again.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // Nothing listens on the port of a broker that is down, because it must refuse connections. So the ports are divided
 // into blocks, and a process reserves a block by listening on its last port. All processes that use this package skip
 // that block. Other programs can still take its ports; see [Reservation.Retry].

@@ -1,7 +1,5 @@
 // Package httpaccess controls access to the console page, the HTTP API and the control port of a proxy.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // Server.NeedsToken decides at startup whether a server has a token, and Check authorizes each request. /metrics,
 // /healthz, /readyz and the identity of a page are open, and the schema registry uses the broker's logins.
 package httpaccess

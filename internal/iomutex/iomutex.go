@@ -1,7 +1,5 @@
 // Package iomutex provides the mutex that oncelog may hold during disk and network I/O. docs/internals/ARCHITECTURE.md has the rules for locks.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // The mutex is a channel for two reasons. A caller can stop waiting when its context ends. And in a testing/synctest bubble, a
 // goroutine that waits for a channel is durably blocked, so virtual time advances while the holder waits for a simulated disk; a
 // goroutine that waits for a sync.Mutex would stop the clock.

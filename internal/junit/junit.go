@@ -1,6 +1,4 @@
 // Package junit writes test results in the XML format that CI servers read, as defined by Ant's JUnit task.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package junit
 
 import (

@@ -1,6 +1,4 @@
 // Package lazy initializes package-level values on first use, so that the program does not pay for all packages at every start.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package lazy
 
 import (

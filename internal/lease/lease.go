@@ -1,6 +1,4 @@
 // Package lease reference-counts a request's memory, so that code that forwards its batches can keep using them.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package lease
 
 import "sync/atomic"

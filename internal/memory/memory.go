@@ -1,7 +1,5 @@
 // Package memory derives the large budgets of a process from the memory limit of its container.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // A limit applies to a whole process, so the budgets do too. Only the commands that run servers call Use. In every other
 // program, Current returns the defaults. docs/reference/limits.md has the table.
 package memory

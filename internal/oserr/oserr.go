@@ -1,7 +1,5 @@
 // Package oserr recognizes errors that Windows reports with other numbers than Unix. On Windows, constants such as
 // syscall.ECONNRESET exist, but no system call returns them.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package oserr
 
 import (

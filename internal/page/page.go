@@ -1,7 +1,5 @@
 // Package page writes self-contained HTML pages, without scripts, external fonts or external images.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // html/template would do the same more safely. But it calls methods by name at run time, so the linker keeps every
 // method of every type, which adds 2 MB to the broker's binary.
 package page

@@ -1,7 +1,5 @@
 // Package pages lets oncelog's commands find the page of a broker, and check that they have reached it.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // A command adds a tagged field to an ApiVersions request, which needs no login. An oncelog broker then adds the address and
 // the id of its pages to the response. Other brokers ignore the field, and other clients never see the response's.
 // Each page returns its id at Path, without a token.

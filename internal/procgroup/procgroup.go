@@ -1,7 +1,5 @@
 // Package procgroup runs a command so that it can be killed together with its child processes, and runs lines in the
 // system's shell. It uses process groups on Unix, and job objects on Windows.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package procgroup
 
 import (

@@ -1,8 +1,6 @@
 // Package schema parses Avro schemas, JSON Schemas and Protobuf files, checks whether a changed schema is compatible,
 // and converts records to JSON and back. All verdicts and messages are those of Confluent's registry.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // It uses no network and no files, and does no work at program start. Only the time limit of regular expressions uses a clock.
 package schema
 

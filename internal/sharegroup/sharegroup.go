@@ -1,7 +1,5 @@
 // Package sharegroup provides the share group (KIP-932) operations that franz-go lacks, such as configuring a group and
 // removing a dead member.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package sharegroup
 
 import (

@@ -1,6 +1,4 @@
 // Package sleep provides a sleep that a context can interrupt.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package sleep
 
 import (

@@ -1,6 +1,4 @@
 // Package spelling suggests the intended name for a misspelled flag or setting.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package spelling
 
 import (

@@ -1,8 +1,6 @@
 // Package wire records the traffic on connections to a Kafka-compatible broker, and presents it as decoded requests and
 // responses with secrets removed.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // Recording only stores bytes. They are decoded on demand, so that a successful run pays little.
 package wire
 

@@ -1,7 +1,5 @@
 // Package quota limits the rates at which clients use a broker, as Kafka's quotas do.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // Limits determines which limit applies to a client, and which clients share it. A Meter adds up the usage of all
 // clients that share a limit, and computes how long a client must be throttled.
 package quota

@@ -1,8 +1,6 @@
 // Package sweep tests everything that a Table advertises: it builds one minimal valid request for each key and version,
 // and checks that the response is well-formed at that version. It is for tests, and handles only the wire format of
 // messages, not their meaning.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package sweep
 
 import (

@@ -1,7 +1,5 @@
 // Package avro parses and compares Avro schemas, and converts records to JSON and back.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // The text of a schema is what Apache Avro's Java library writes, because Confluent's registry uses that.
 //
 //   - node.go builds the types of a schema, check.go validates a new one, print.go writes it, and compare.go compares two.

@@ -1,6 +1,4 @@
 // Package difference defines the incompatibilities that the comparisons of all schema kinds report.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package difference
 
 import "strings"

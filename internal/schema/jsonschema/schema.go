@@ -1,6 +1,4 @@
 // Package jsonschema parses and compares JSON Schemas, and checks records against them.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package jsonschema
 
 import (

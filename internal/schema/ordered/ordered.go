@@ -1,7 +1,5 @@
 // Package ordered reads and writes JSON as Confluent's registry does. Unlike encoding/json, it keeps
 // the order of the keys and the digits of numbers, because these are part of the text of a schema.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package ordered
 
 import (

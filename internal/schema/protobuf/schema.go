@@ -1,7 +1,5 @@
 // Package protobuf parses and compares Protobuf files, and converts records to JSON and back.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // Confluent's registry only requires that each type name of a file is defined in the file, in a reference or in a built-in file.
 // So parsing (source.go), resolving names (resolve.go), printing (print.go, option.go) and comparing (compare.go) work with files
 // that no compiler accepts. Only records (record.go, budget.go) and custom options in descriptors (descriptor.go) require files

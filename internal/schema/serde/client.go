@@ -1,7 +1,5 @@
 // Package serde converts records to JSON and back with schemas of any registry that has Confluent's API.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // Such a key or value begins with a zero byte and the id of its schema, or a header of its record names the schema.
 // A Client fetches each schema of a subject once and caches it.
 package serde

@@ -1,6 +1,4 @@
 // Package sharetest helps the project's own tests control which records a franz-go share consumer acquires.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package sharetest
 
 import (

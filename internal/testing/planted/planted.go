@@ -1,8 +1,6 @@
 // Package planted holds bugs that can be planted into the broker to test its checkers. If a checker cannot find these
 // bugs, a clean run of it proves nothing.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // The broker's own code does not contain them. Overlay writes copies of its files in which each bug is behind a switch,
 // and `go test -overlay` builds a test from these; see `make planted`.
 package planted

@@ -1,7 +1,5 @@
 // Package scenario runs the scenario files of tests.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // A file consists of steps separated by empty lines. Each step is a command, a line "----", and the expected output. A
 // command may be preceded by comments and by lines that state what the scenario needs. Output recorded from Apache
 // Kafka may have a second part, starting with a line "oncelog: why", that contains this broker's different output.

@@ -1,7 +1,5 @@
 // Package testseed provides the seed for tests that make random choices.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // Tests of all layers import it, so it cannot be below an internal directory.
 package testseed
 

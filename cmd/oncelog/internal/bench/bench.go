@@ -2,8 +2,6 @@
 // and the correctness of the data. A run creates a topic, puts load on it, checks the count, order and contents of its
 // own records, and deletes the topic.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // It uses only franz-go, and none of this broker's code.
 package bench
 

@@ -1,7 +1,5 @@
 // Package changes serves the everyday changes of the console page, and copies records as a fixture. It uses only Kafka's requests.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 //	handler.go  the routes, their limits and their errors
 //	topics.go   empties and deletes topics
 //	send.go     sends one record

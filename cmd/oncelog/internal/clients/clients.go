@@ -1,7 +1,5 @@
 // Package clients has helpers that franz-go leaves to its users: ending a transaction safely when responses are lost,
 // reading a topic to its end, removing a dead member from its group, and noticing that a request was repeated.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package clients
 
 import (

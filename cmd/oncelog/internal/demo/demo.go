@@ -1,8 +1,6 @@
 // Package demo shows what delivery guarantees do. Its small programs lose, duplicate and keep records on purpose, on
 // real brokers and with real clients, and count the outcome of each record.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // A Demo is data: a list of scenes, which are played on a Stage. The Stage has the brokers and, in front of them, the
 // proxy that injects faults. The expected outcome of a scene is part of its Plan, so every demo is also a test. As in a
 // test, a step that fails ends the scene.

@@ -2,8 +2,6 @@
 // console page. oncelog dev uses it on a machine's ports, and the playground in a browser tab. Package rig runs brokers
 // in this process, and package processes in one process each.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 //	brokers.go  the operations on brokers, wherever they run
 //	plan.go     the ports, directories and settings of several brokers
 //	cluster.go  a Cluster: brokers, and the proxy in front of them that injects faults

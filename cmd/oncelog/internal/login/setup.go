@@ -1,7 +1,5 @@
 // Package login sets up development brokers that require TLS, a login, or both. It creates the certificates, and
 // provides the settings for clients.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package login
 
 import (

@@ -1,7 +1,5 @@
 // Package processes runs each broker of a cluster in its own process, so that it can be killed and paused by the operating system.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 //	processes.go  all brokers, and the operations on them
 //	process.go    one of them
 //	ready.go      waits until they know each other, from both sides

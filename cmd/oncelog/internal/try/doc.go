@@ -2,8 +2,6 @@
 // without failures and then with one failure per run, and compares what the program did with each input record.
 // Decision 0605 in docs/internals/decisions/test-tools.md explains the principles.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // A try is the whole series of runs. Run 0, the baseline run, has no failure and provides the expected results. Run 1,
 // the control run, has none either, and shows what varies anyway. An instance is one start of the program. An effect is
 // an output, such as a topic or a table, and a Yield holds its results in one run. A step is a request at which a

@@ -1,6 +1,4 @@
 // Package web serves demos to the console page. It lists them, and plays one at a time, streaming its steps as server-sent events.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package web
 
 import (

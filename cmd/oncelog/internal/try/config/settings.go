@@ -1,6 +1,4 @@
 // Package config holds the settings of oncelog try, and masks the passwords in them.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package config
 
 import (

@@ -1,8 +1,6 @@
 // Package judge finds the losses and duplicates of one run of oncelog try, and their causes. Observation.Judge is a pure
 // function: the package starts nothing, and reads no clock and no file.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 //	observation.go what a run has observed; result.go what is found; text.go puts that into words
 //	compare.go     compares the results with those of the run without a failure
 //	initial.go     finds the lost updates and deletions of the rows that --before has left

@@ -1,7 +1,5 @@
 // Package match finds the input records that a result of the program under test belongs to. match.go finds the first
 // key in a result. place.go learns where an output names its records, from the fields that fields.go finds.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package match
 
 import (

@@ -1,8 +1,6 @@
 // Package plan chooses the failures of oncelog try. kinds.go has a row for each, and choose.go, servicesteps.go and targets.go pick
 // those that fit what the baseline run has shown (learned.go). points.go and writes.go narrow them to the default plan,
 // pauses.go adds the long pauses, and closing.go its last runs. It starts nothing.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package plan
 
 import (

@@ -1,7 +1,5 @@
 // Package report writes the result of oncelog try as text (answer.go, text.go), HTML (report.go) and JUnit XML (junit.go), and one
 // run as a page of the console (show.go, finding.go). timeline.go follows one record through a run.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package report
 
 import (

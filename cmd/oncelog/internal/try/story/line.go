@@ -1,8 +1,6 @@
 // Package story describes what a program did in one run of oncelog try: its requests with their responses, and the events
 // of its process. step.go identifies a request at which a failure can be injected, records.go names records,
 // and partial.go splits a Produce that failed in part.
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package story
 
 import (

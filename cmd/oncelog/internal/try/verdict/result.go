@@ -1,8 +1,6 @@
 // Package verdict derives a program's delivery guarantee from the judged runs of oncelog try (tally.go), and requires
 // evidence for it (evidence.go, needs.go). It applies --expect (verdict.go), lists what was tried (tried.go) and what was not
 // (unchecked.go, hazards.go, notes.go), and keeps results on disk (store.go, snapshot.go).
-//
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 package verdict
 
 import (
