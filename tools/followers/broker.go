@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/tools/internal/server"
 )
 
 // racks lists the racks of brokers 1, 2 and 3.
@@ -20,16 +22,9 @@ var racks = []string{"a", "b", "c"}
 
 // A cluster is the brokers of one oncelog dev.
 type cluster struct {
-	Bootstrap string `json:"bootstrap"`
-	Console   string `json:"console"`
-	Brokers   []struct {
-		PID int `json:"pid"` // with --processes, until the broker restarts
-	} `json:"brokers"`
-
-	dir     string
-	log     *os.File // of the brokers and the clients
-	process *exec.Cmd
-	input   io.Closer // closing it stops the brokers
+	*server.Server
+	dir string
+	log *os.File // of the brokers and the clients
 }
 
 // startCluster runs oncelog dev with flags, and keeps its data and its log in the directory parent.
@@ -39,27 +34,15 @@ func startCluster(ctx context.Context, parent, name string, flags []string) (*cl
 	if c.log, err = os.Create(c.dir + ".log"); err != nil {
 		return nil, err
 	}
-	c.process = exec.CommandContext(ctx, *program, append([]string{"dev", "--port", "0", "--log-dirs", c.dir, "--until-eof", "-v",
-		"-o", "json", "--set", "auto.leader.rebalance.enable=false"}, flags...)...)
-	c.process.Stderr = c.log
-	input, inputErr := c.process.StdinPipe()
-	output, outputErr := c.process.StdoutPipe()
-	if err = errors.Join(inputErr, outputErr); err == nil {
-		err = c.process.Start()
-	}
-	if err != nil {
+	cmd := server.Dev(ctx, *program, append([]string{"--log-dirs", c.dir, "-v", "--set", "auto.leader.rebalance.enable=false"}, flags...)...)
+	cmd.Stderr = c.log
+	if c.Server, err = server.Start(cmd); err != nil {
 		return nil, errors.Join(err, c.log.Close())
-	}
-	c.input = input
-	if err := json.NewDecoder(output).Decode(c); err != nil {
-		return nil, errors.Join(fmt.Errorf("read the addresses of the brokers: %w", err), c.stop())
 	}
 	return c, nil
 }
 
-func (c *cluster) stop() error {
-	return errors.Join(c.input.Close(), c.process.Wait(), c.log.Close())
-}
+func (c *cluster) stop() error { return errors.Join(c.Server.Stop(), c.log.Close()) }
 
 func (c *cluster) client(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(c.Bootstrap, ",")...))...)

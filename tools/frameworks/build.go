@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/oncelog/oncelog/tools/internal/server"
 )
 
 // build builds the framework's programs in a copy of their directory in the user's cache, and returns the copy's path. It
@@ -88,11 +89,14 @@ func (j *judge) archiveClasses(ctx context.Context, dir, line, archive string) (
 	if err := os.RemoveAll(filepath.Join(dir, archive)); err != nil {
 		return err
 	}
-	brokers, stop, err := j.startBroker(ctx)
+	dev := server.Dev(ctx, j.oncelog, "--headless", "--isolated", "--topic", "orders", "--topic", output)
+	dev.Stderr = os.Stderr
+	broker, err := server.Start(dev)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stop()) }()
+	defer func() { err = errors.Join(err, broker.Stop()) }()
+	brokers := broker.Bootstrap
 	produce := exec.CommandContext(ctx, j.oncelog, "produce", "orders", "-b", brokers, "--input", "json")
 	produce.Stdin = strings.NewReader(`{"key":"order-1","value":{"id":"order-1","number":1,"amount":100}}`)
 	if out, err := produce.CombinedOutput(); err != nil {
@@ -114,28 +118,4 @@ func (j *judge) archiveClasses(ctx context.Context, dir, line, archive string) (
 		return fmt.Errorf("%w\n%s", errors.Join(err, missing), &printed)
 	}
 	return nil
-}
-
-// startBroker starts oncelog dev on a free port with the topics of the programs, and returns its address.
-func (j *judge) startBroker(ctx context.Context) (brokers string, stop func() error, err error) {
-	cmd := exec.CommandContext(ctx, j.oncelog, "dev", "--port", "0", "--headless", "--isolated", "--until-eof", "-o", "json",
-		"--topic", "orders", "--topic", output)
-	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return "", nil, err
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return "", nil, err
-	}
-	if err := cmd.Start(); err != nil {
-		return "", nil, err
-	}
-	stop = func() error { return errors.Join(in.Close(), cmd.Wait()) }
-	var ready struct{ Bootstrap string }
-	if err := json.NewDecoder(out).Decode(&ready); err != nil {
-		return "", nil, errors.Join(fmt.Errorf("start oncelog dev: %w", err), stop())
-	}
-	return ready.Bootstrap, stop, nil
 }

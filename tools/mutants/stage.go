@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -15,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/oncelog/oncelog/tools/internal/server"
 )
 
 // A stage is a part of the suite that runs against a broker of its own.
@@ -114,10 +117,12 @@ func (s stage) serve(ctx context.Context, program, env, dir string, port int) er
 	for {
 		cmd := exec.CommandContext(ctx, "sh", slices.Concat([]string{"-c", `echo $$ >pid && exec "$0" "$@"`, program}, args)...)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), env, "TMPDIR="+dir)
-		if _, err := cmd.StdinPipe(); err != nil { // so the broker cannot outlive this program
-			return err
+		cmd.Stderr = io.Discard
+		_, err := server.Start(cmd)
+		if err == nil {
+			err = cmd.Wait()
 		}
-		if err := cmd.Run(); cmd.ProcessState == nil || ctx.Err() != nil {
+		if cmd.ProcessState == nil || ctx.Err() != nil {
 			return err
 		}
 		if os.Remove(filepath.Join(dir, "killed")) != nil {

@@ -75,7 +75,7 @@ func run() error {
 		if err != nil {
 			return err
 		}
-		defer broker.Stop()
+		defer harness.Stop(broker)
 		r.bootstrap = broker.Bootstrap
 	}
 	var running sync.WaitGroup

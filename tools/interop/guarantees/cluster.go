@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/tools/internal/server"
 	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,8 +33,8 @@ var brokerSettings string
 // A cluster has the brokers of a library's cells. The judge's own clients reach it without a proxy.
 type cluster struct {
 	bootstrap string
-	ids       []int32         // of the brokers
-	own       *harness.Server // nil with -brokers
+	ids       []int32        // of the brokers
+	own       *server.Server // nil with -brokers
 }
 
 // openCluster connects to bootstrap. If that is empty, it starts three brokers.
@@ -51,7 +52,7 @@ func openCluster(bootstrap string) (c *cluster, err error) {
 		c.bootstrap = c.own.Bootstrap
 	}
 	if err := c.check(); err != nil {
-		c.own.Stop()
+		harness.Stop(c.own)
 		return nil, err
 	}
 	return c, nil

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
+	"github.com/oncelog/oncelog/tools/interop/internal/harness"
 )
 
 var (
@@ -140,7 +141,7 @@ func (r *runner) runLibrary(ctx context.Context, queue <-chan cell) error {
 	if err != nil {
 		return err
 	}
-	defer cluster.own.Stop()
+	defer harness.Stop(cluster.own)
 	programs := &driver.Pool{Size: 2 * *jobs}
 	defer programs.Close()
 	var running sync.WaitGroup

@@ -1,11 +1,10 @@
 package main
 
 import (
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,8 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/tools/internal/server"
 )
 
 // A cluster is one or several brokers of Kafka or oncelog.
@@ -65,31 +66,21 @@ type oncelog struct {
 
 // with starts the brokers on free ports, calls f, and ends them.
 func (o oncelog) with(f func(*cluster) error) (err error) {
-	cmd := exec.Command(o.program, "dev", "--brokers", strconv.Itoa(o.brokers), "--port", "0", "--headless", "--until-eof", "-o", "json")
+	cmd := server.Dev(context.Background(), o.program, "--brokers", strconv.Itoa(o.brokers), "--headless")
 	if o.strict {
 		cmd.Args = append(cmd.Args, "--strict")
 	}
 	cmd.Env = slices.DeleteFunc(os.Environ(), isSetting)
-	var log strings.Builder
-	cmd.Stderr = &log
-	input, inputErr := cmd.StdinPipe()
-	output, outputErr := cmd.StdoutPipe()
-	if err = errors.Join(inputErr, outputErr); err == nil {
-		err = cmd.Start()
-	}
+	s, err := server.Start(cmd)
 	if err != nil {
 		return err
 	}
 	defer func() {
-		if err = errors.Join(err, input.Close(), cmd.Wait()); err != nil {
-			err = fmt.Errorf("%w\n%s", err, &log)
+		if err = errors.Join(err, s.Stop()); err != nil {
+			err = fmt.Errorf("%w\n%s", err, s.Log())
 		}
 	}()
-	var banner struct{ Bootstrap string }
-	if err := json.NewDecoder(output).Decode(&banner); err != nil {
-		return fmt.Errorf("%s has not started: %w", o.program, err)
-	}
-	c, err := connect(banner.Bootstrap, o.brokers)
+	c, err := connect(s.Bootstrap, o.brokers)
 	if err != nil {
 		return err
 	}

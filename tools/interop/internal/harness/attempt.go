@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/tools/internal/server"
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
 )
 
@@ -19,7 +20,7 @@ import (
 type Attempt struct {
 	Ctx    context.Context // bounds all steps
 	Pool   *driver.Pool
-	Server *Server // injects the faults; End stops it
+	Server *server.Server // injects the faults; End stops it
 
 	mu         sync.Mutex // guards the following fields
 	programs   []*Program
@@ -34,7 +35,7 @@ func (a *Attempt) End(reuse bool) {
 			p.Kill()
 		}
 	}
-	if warnings := a.Server.Stop(); warnings != "" {
+	if warnings := Stop(a.Server); warnings != "" {
 		a.Note("the warnings of oncelog: %s", warnings)
 	}
 }

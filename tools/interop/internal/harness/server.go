@@ -1,8 +1,8 @@
 package harness
 
 import (
+	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,60 +10,34 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
-	"syscall"
+
+	"github.com/oncelog/oncelog/tools/internal/server"
 )
-
-// A Server is a process of oncelog dev or oncelog proxy.
-type Server struct {
-	Bootstrap, Control, Console string
-
-	cmd      *exec.Cmd
-	warnings strings.Builder
-}
 
 // starting lets one oncelog dev start at a time. With --faults, it chooses a free port before it binds it, so two can collide.
 var starting sync.Mutex
 
 // StartBrokers starts oncelog dev on free ports. The brokers do not outlive this process.
-func StartBrokers(oncelog string, flags ...string) (*Server, error) {
+func StartBrokers(oncelog string, flags ...string) (*server.Server, error) {
 	starting.Lock()
 	defer starting.Unlock()
-	return startServer(oncelog, append([]string{"dev", "--port", "0", "--isolated", "--until-eof"}, flags...)...)
+	return server.Start(server.Dev(context.Background(), oncelog, append([]string{"--isolated"}, flags...)...))
 }
 
 // StartProxy starts oncelog proxy on free ports.
-func StartProxy(oncelog, upstream string) (*Server, error) {
-	return startServer(oncelog, "proxy", "--upstream", upstream, "--listen", "127.0.0.1:0", "--control", "127.0.0.1:0")
+func StartProxy(oncelog, upstream string) (*server.Server, error) {
+	return server.Start(exec.Command(oncelog, "proxy", "--upstream", upstream, "--listen", "127.0.0.1:0", "--control", "127.0.0.1:0"))
 }
 
-func startServer(oncelog string, args ...string) (*Server, error) {
-	s := &Server{cmd: exec.Command(oncelog, append(args, "-o", "json")...)}
-	s.cmd.Stderr = &s.warnings
-	if _, err := s.cmd.StdinPipe(); err != nil { // it stays open, for --until-eof
-		return nil, err
-	}
-	banner, err := s.cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := s.cmd.Start(); err != nil {
-		return nil, err
-	}
-	if err := json.NewDecoder(banner).Decode(s); err != nil {
-		return nil, fmt.Errorf("read the address of oncelog %s: %w: %s", args[0], err, s.Stop())
-	}
-	return s, nil
-}
-
-// Stop ends the server, and returns its standard error. It does nothing if s is nil.
-func (s *Server) Stop() string {
+// Stop ends a server, and returns its standard error. It does nothing if s is nil.
+func Stop(s *server.Server) string {
 	if s == nil {
 		return ""
 	}
-	if err := errors.Join(s.cmd.Process.Signal(syscall.SIGTERM), s.cmd.Wait()); err != nil {
-		fmt.Fprintln(os.Stderr, "stop oncelog", s.cmd.Args[1]+":", err, &s.warnings)
+	if err := s.Stop(); err != nil {
+		fmt.Fprintln(os.Stderr, "stop oncelog:", err, s.Log())
 	}
-	return s.warnings.String()
+	return s.Log()
 }
 
 // Request sends an HTTP request that must succeed, and returns the body of the response.

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/oncelog/oncelog/tools/internal/server"
 )
 
 func TestAFaultThatHasNotHappenedEndsTheAttempt(t *testing.T) {
@@ -15,7 +17,7 @@ func TestAFaultThatHasNotHappenedEndsTheAttempt(t *testing.T) {
 			}
 			fmt.Fprint(w, `{"id": "7"}`)
 		}))
-		a := &Attempt{Ctx: t.Context(), Server: &Server{Control: proxy.Listener.Addr().String()}}
+		a := &Attempt{Ctx: t.Context(), Server: &server.Server{Control: proxy.Listener.Addr().String()}}
 		if err := Catch(func() { a.WithFault("drop api=Produce", func() {}) }); (err != nil) != fails {
 			t.Errorf("status %d: got the error %v", status, err)
 		}
