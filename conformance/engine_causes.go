@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/oncelog/oncelog/internal/lazy"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // A failureKind classifies a failed check. The most harmful kind has the lowest value.
@@ -47,7 +48,7 @@ var deliveryFirst = slices.Concat(deliveryRules, []string{
 
 const (
 	maxCauseIDs  = 4  // cases that one line of the summary names
-	maxCauseText = 90 // characters of a value in the summary
+	maxCauseText = 90 // bytes of a value in the summary
 )
 
 var (
@@ -204,13 +205,13 @@ func (r Report) Causes() string {
 		if r.Target.Speaks == "" {
 			heading = strings.Replace(heading, "broker", "registry", 1)
 		}
-		fmt.Fprintf(&b, "%s (%s):\n", heading, plural(cases, "case"))
+		fmt.Fprintf(&b, "%s (%s):\n", heading, phrase.Count(cases, "case"))
 		for _, g := range groups {
 			b.WriteString(g.line())
 		}
 	}
 	if len(counted) > 0 {
-		fmt.Fprintf(&b, "Other failures, by area (%s):\n  %s\n", plural(len(counted), "case"), countByArea(counted))
+		fmt.Fprintf(&b, "Other failures, by area (%s):\n  %s\n", phrase.Count(len(counted), "case"), countByArea(counted))
 	}
 	if b.Len() > 0 && r.Target.Speaks != "" { // always, because ApiVersions does not identify a release
 		fmt.Fprintf(&b, "The suite has recordings of Kafka %s.\nOther releases of Kafka may fail some of these cases too.\n",
@@ -233,10 +234,7 @@ func (g failureGroup) line() string {
 
 // excerpt shortens s, which may come from a broker, to a part of one printable line.
 func excerpt(s string) string {
-	runes := []rune(socketText().ReplaceAllString(prefixText().ReplaceAllString(s, ""), ""))
-	if len(runes) > maxCauseText {
-		runes = append(runes[:maxCauseText], '…')
-	}
+	runes := []rune(phrase.Shorten(socketText().ReplaceAllString(prefixText().ReplaceAllString(s, ""), ""), maxCauseText))
 	for i, r := range runes {
 		if !unicode.IsPrint(r) {
 			runes[i] = ' '

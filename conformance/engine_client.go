@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/internal/checkers"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // wholeClient is the client id of full kgo clients, which choose their own requests.
@@ -34,7 +35,7 @@ func (t *T) consume(n int, opts ...kgo.Opt) (records []*kgo.Record) {
 	for len(records) < n {
 		fetches := consumer.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			t.fatalf("consume", plural(n, "record"), "%d records and %v", len(records), err)
+			t.fatalf("consume", phrase.Count(n, "record"), "%d records and %v", len(records), err)
 		}
 		records = append(records, fetches.Records()...)
 	}

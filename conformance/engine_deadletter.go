@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // The settings of dead-letter topics (KIP-1191).
@@ -109,7 +111,7 @@ func (l letter) headerNames() string {
 // letters waits until the dead-letter partition dead has at least n records, and returns all of them. The broker may
 // write dead letters after it has responded to the acknowledgement.
 func (t *T) letters(dead partition, n int) (all []letter) {
-	t.untilWithin(3*waitTime, plural(n, "dead letter"), func() (string, bool) {
+	t.untilWithin(3*waitTime, phrase.Count(n, "dead letter"), func() (string, bool) {
 		all = nil
 		for _, b := range t.log(dead) {
 			for _, r := range b.records {

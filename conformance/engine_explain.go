@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // String describes the need in words, such as "3 brokers" or "Produce v12".
@@ -15,9 +17,9 @@ func (n Need) String() string {
 	case n.Access != "":
 		return string(n.Access)
 	case n.Brokers > 0:
-		return plural(n.Brokers, "broker")
+		return phrase.Count(n.Brokers, "broker")
 	case n.racks > 0:
-		return "brokers in " + plural(n.racks, "rack")
+		return "brokers in " + phrase.Count(n.racks, "rack")
 	case n.Feature != "":
 		return fmt.Sprintf("%s=%d", n.Feature, n.Level)
 	case n.Kafka != "":

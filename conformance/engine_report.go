@@ -235,11 +235,3 @@ func (r Result) Rerun(brokers []string) string {
 
 // isRegistryCase reports whether the id is that of a case of package schemas.
 func isRegistryCase(id string) bool { return areaOf(id) == "registry" }
-
-// plural formats n with the singular or plural of noun: "1 record", "3 records".
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/restarts"
 	"github.com/oncelog/oncelog/internal/sleep"
 )
 
@@ -181,22 +180,26 @@ func (s *suite) reconnect(ctx context.Context, brokers int) error {
 	return nil
 }
 
-func init() { restarts.Open = openRestarted }
+// A Restarter restarts the brokers under test as the cases of a crash do, for a caller that runs
+// its own clients.
+type Restarter struct{ suite *suite }
 
-// A restarted is a suite that runs no cases. It implements restarts.Brokers for oncelog verify.
-type restarted struct{ *suite }
-
-func openRestarted(ctx context.Context, o restarts.Options) (restarts.Brokers, error) {
-	s, err := open(ctx, Config{Brokers: o.Brokers, AllowRemote: o.AllowRemote, Start: o.Start, Restart: o.Restart, Timeout: o.Timeout})
+// OpenRestarter connects to config.Brokers, and runs config.Start if none responds. config.Timeout
+// limits one call of config.Restart. The caller must call Stop.
+func OpenRestarter(ctx context.Context, config Config) (*Restarter, error) {
+	s, err := open(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	return restarted{s}, nil
+	return &Restarter{s}, nil
 }
 
-func (r restarted) Restart(ctx context.Context) (closed string, err error) {
-	addresses := r.cluster.Load().seeds()
-	ended, err := r.watchRestart(ctx, addresses, 1, "")
+// Restart calls Config.Restart. It returns the address of a broker that closed a connection, or ""
+// if none did, also with an error. The connection carries only ApiVersions requests, so no fault of
+// another client can end it.
+func (r *Restarter) Restart(ctx context.Context) (closed string, err error) {
+	addresses := r.suite.cluster.Load().seeds()
+	ended, err := r.suite.watchRestart(ctx, addresses, 1, "")
 	for i, at := range ended {
 		if !at.IsZero() {
 			return addresses[i], err
@@ -205,15 +208,18 @@ func (r restarted) Restart(ctx context.Context) (closed string, err error) {
 	return "", err
 }
 
-func (r restarted) AwaitReturn(ctx context.Context) error {
-	if err := r.awaitReturn(ctx); err != nil {
+// AwaitReturn waits until all brokers respond. If none responds, it first runs Config.Start.
+func (r *Restarter) AwaitReturn(ctx context.Context) error {
+	if err := r.suite.awaitReturn(ctx); err != nil {
 		return fmt.Errorf("a broker is down: %w", err)
 	}
 	return nil
 }
 
-func (r restarted) Respond(ctx context.Context) bool {
-	return r.reconnect(ctx, len(r.cluster.Load().brokers)) == nil
+// Respond reports whether all brokers respond now.
+func (r *Restarter) Respond(ctx context.Context) bool {
+	return r.suite.reconnect(ctx, len(r.suite.cluster.Load().brokers)) == nil
 }
 
-func (r restarted) Stop() { r.target.stop() }
+// Stop ends the processes of Config.Start.
+func (r *Restarter) Stop() { r.suite.target.stop() }

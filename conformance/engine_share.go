@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // shareGroups returns the prerequisites of cases about share groups (KIP-932), plus more.
@@ -152,7 +154,7 @@ func (c *shareConsumer) join(partitions int) *shareConsumer {
 // awaitPartitions sends heartbeats until the given number of partitions is assigned to the consumer.
 func (c *shareConsumer) awaitPartitions(partitions int) {
 	// A broker's first share group has to wait until the topic for share group state is created.
-	c.t.untilWithin(3*waitTime, "the member has "+plural(partitions, "partition"), func() (string, bool) {
+	c.t.untilWithin(3*waitTime, "the member has "+phrase.Count(partitions, "partition"), func() (string, bool) {
 		if len(c.has) != partitions {
 			c.t.mustCode("heartbeat", c.beat(), codeNone)
 		}

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 var fetchLimitCases = []Case{{
@@ -34,12 +36,12 @@ var fetchLimitCases = []Case{{
 			return total, partitions
 		}
 		total, partitions := sizes(1)
-		t.record("bytes with a limit of 1", total > 1000 && total < 2000, "one batch", plural(total, "byte"))
+		t.record("bytes with a limit of 1", total > 1000 && total < 2000, "one batch", phrase.Count(total, "byte"))
 		t.equal("partitions with records", partitions, 1)
 		total, _ = sizes(5000)
-		t.record("bytes with a limit of 5000", total > 1000 && total <= 5000, "at most 5000", plural(total, "byte"))
+		t.record("bytes with a limit of 5000", total > 1000 && total <= 5000, "at most 5000", phrase.Count(total, "byte"))
 		total, partitions = sizes(1 << 20)
-		t.record("bytes with a limit of 1 MiB", total > 12000, "all 12 batches", plural(total, "byte"))
+		t.record("bytes with a limit of 1 MiB", total > 12000, "all 12 batches", phrase.Count(total, "byte"))
 		t.equal("partitions with records", partitions, 3)
 	},
 }}

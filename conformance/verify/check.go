@@ -145,9 +145,6 @@ var checks = []func(*index){
 	unobserved, restartsJudged,
 }
 
-// Check returns every anomaly of a history, in the order of its events. An abandoned check is included under the name NotJudged.
-func Check(h History) []Anomaly { return newIndex(h).check() }
-
 func (x *index) check() []Anomaly {
 	applicable := checks
 	if x.unread {

@@ -162,7 +162,7 @@ func TestOldOffsetIsFoundInALongHistory(t *testing.T) {
 	}
 }
 
-// If the linearizability search exceeds its bounds, Judge is inconclusive and Check reports NotJudged. A real anomaly
+// If the linearizability search exceeds its bounds, Judge is inconclusive and the checker reports NotJudged. A real anomaly
 // in the same history still makes it fail.
 func TestASearchThatIsGivenUpIsNotJudged(t *testing.T) {
 	file, err := os.Open("testdata/undecided.jsonl")
@@ -178,7 +178,7 @@ func TestASearchThatIsGivenUpIsNotJudged(t *testing.T) {
 	if v.Outcome() != Inconclusive || len(v.Anomalies) != 0 || len(v.NotJudged) != 1 || len(v.Missed) != 1 || !strings.Contains(v.Missed[0], "not judged: ") {
 		t.Errorf("%s: %+v, want one check that was not judged", v.Outcome(), v)
 	}
-	if found := Check(h); !slices.ContainsFunc(found, func(a Anomaly) bool { return a.Name == NotJudged }) {
+	if found := anomaliesOf(h); !slices.ContainsFunc(found, func(a Anomaly) bool { return a.Name == NotJudged }) {
 		t.Errorf("%v, want %s", found, NotJudged)
 	}
 	h = append(h, Event{Kind: Ack, Topic: "t", Value: "gone"})

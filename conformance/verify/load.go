@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/internal/checkers"
-	"github.com/oncelog/oncelog/internal/clientstyle"
 )
 
 const partitionsOfTopic = 3
@@ -44,6 +43,8 @@ type Options struct {
 	Shrinking bool                      // also write to topics from which the brokers drop records
 	Only      func(process string) bool // selects the processes to run; nil for all. A complete load needs at least one of each kind
 
+	// Style selects the request versions, group protocols and retries of the clients.
+	Style Style
 	// NoDeadLetters gives the share group no dead-letter topic, even if the brokers support one.
 	NoDeadLetters bool
 	// TV1 must be set if the brokers' transaction.version is below 2. Such brokers also accept the request versions of
@@ -94,7 +95,6 @@ type Load struct {
 	options  Options
 	recorder *Recorder
 	names    names
-	style    clientstyle.Style
 
 	writers, pipes, members, followers workGroup
 	copies                             sync.WaitGroup // goroutines that send late copies of requests
@@ -137,7 +137,7 @@ func Start(ctx context.Context, r *Recorder, o Options) (*Load, error) {
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}
-	l := &Load{options: o, recorder: r, names: namesOf(o.Name), style: clientstyle.From(ctx)}
+	l := &Load{options: o, recorder: r, names: namesOf(o.Name)}
 	if l.does(Bank) {
 		l.names.topics = append(l.names.topics, l.names.bank)
 	}
@@ -224,7 +224,7 @@ func (l *Load) baseOptions() []kgo.Opt {
 		kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.FetchMaxWait(500 * time.Millisecond), kgo.Dialer(l.dialAgain),
 	}
-	if l.style == clientstyle.Default {
+	if l.options.Style == DefaultStyle {
 		options = append(options, kgo.StopProducerOnDataLossDetected())
 	}
 	return options

@@ -7,11 +7,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-
-	"github.com/oncelog/oncelog/internal/clientstyle"
 )
 
-// This file has the client options of each clientstyle.Style.
+// A Style makes the clients of a load behave as those of other libraries do. In each one but
+// DefaultStyle, producers time out and raise their epoch, and a transactional producer goes on after
+// it has aborted a failed transaction. Only DefaultStyle works with every broker.
+type Style string
+
+// The styles.
+const (
+	DefaultStyle Style = ""
+	OldVersions  Style = "old versions"   // no leader epochs or fetch sessions, as in KafkaJS; eager groups; a pipeline with TV1
+	StaticEager  Style = "static members" // eager groups of static members; a pipeline with TV1
+	ServerAssign Style = "KIP-848"        // groups of the new protocol; a pipeline with TV2
+)
 
 // withoutEpochs returns the options of a consumer that uses no leader epochs and no fetch sessions.
 func withoutEpochs() []kgo.Opt {
@@ -26,11 +35,11 @@ func withoutEpochs() []kgo.Opt {
 func (l *Load) memberStyle(sess *clientSession, group string) []kgo.Opt {
 	eager := kgo.Balancers(kgo.RangeBalancer())
 	switch {
-	case l.style == clientstyle.Default || group == l.names.upgraded:
+	case l.options.Style == DefaultStyle || group == l.names.upgraded:
 		return nil
-	case l.style == clientstyle.ServerAssign:
+	case l.options.Style == ServerAssign:
 		return []kgo.Opt{kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer())}
-	case l.style == clientstyle.StaticEager:
+	case l.options.Style == StaticEager:
 		process, _, _ := strings.Cut(sess.name, "/")
 		return []kgo.Opt{kgo.MaxVersions(kversion.V3_7_0()), eager, kgo.InstanceID(process)}
 	case group == l.names.pipe: // guarantee 17 needs KIP-447
@@ -41,12 +50,12 @@ func (l *Load) memberStyle(sess *clientSession, group string) []kgo.Opt {
 
 // pipelineHasTV1 reports whether the style limits the pipeline to TV1.
 func (l *Load) pipelineHasTV1() bool {
-	return l.style == clientstyle.OldVersions || l.style == clientstyle.StaticEager
+	return l.options.Style == OldVersions || l.options.Style == StaticEager
 }
 
 // versionStyle returns the options of the style for a producer or a consumer without a transaction or a group.
 func (l *Load) versionStyle() []kgo.Opt {
-	if l.style == clientstyle.OldVersions {
+	if l.options.Style == OldVersions {
 		return withoutEpochs()
 	}
 	return nil
@@ -54,7 +63,7 @@ func (l *Load) versionStyle() []kgo.Opt {
 
 // producerStyle returns the options of the style for an idempotent producer.
 func (l *Load) producerStyle() []kgo.Opt {
-	if l.style == clientstyle.Default {
+	if l.options.Style == DefaultStyle {
 		return nil
 	}
 	return append(l.versionStyle(), kgo.RecordDeliveryTimeout(time.Second))
@@ -62,10 +71,10 @@ func (l *Load) producerStyle() []kgo.Opt {
 
 // tv1Versions returns the request versions of a producer that uses TV1.
 func (l *Load) tv1Versions() *kversion.Versions {
-	switch l.style {
-	case clientstyle.OldVersions:
+	switch l.options.Style {
+	case OldVersions:
 		return kversion.V2_3_0()
-	case clientstyle.StaticEager:
+	case StaticEager:
 		return kversion.V2_5_0()
 	}
 	return kversion.V3_8_0()

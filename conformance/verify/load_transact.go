@@ -11,8 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/oncelog/oncelog/internal/clientstyle"
 )
 
 // A transactor is an application with a transactional id. If it has its own partition, its transactions also commit a
@@ -170,7 +168,7 @@ func (t *transactor) transaction(sess *clientSession, client, reader *kgo.Client
 	switch {
 	case failed != nil:
 		isAborted := t.end(ctx, client, session, txn, kgo.TryAbort)
-		return isAborted && t.style != clientstyle.Default && ctx.Err() == nil
+		return isAborted && t.options.Style != DefaultStyle && ctx.Err() == nil
 	case sess.shouldInject(t.options.Zombies):
 		t.startZombie(sess, client, session, txn)
 		return false

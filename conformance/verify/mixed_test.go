@@ -52,7 +52,7 @@ func stored(h History) (log History) {
 }
 
 func TestSoundTransfers(t *testing.T) {
-	for _, a := range Check(transfers()) {
+	for _, a := range anomaliesOf(transfers()) {
 		t.Error(a)
 	}
 }
@@ -65,7 +65,7 @@ func TestBentTransfers(t *testing.T) {
 		"a reader sees a transfer twice":    h.also(0, of(Read, "t/0/0#0"), func(*Event) {}),
 		"an aborted half shows in the view": append(slices.Clone(h), Event{Kind: Send, Value: "x", Topic: "bank", Txn: "t/0/9", Account: "1", Amount: 3}, Event{Kind: View, Topic: "bank", Value: "x", Offset: 9}),
 	} {
-		if found := Check(bent); !slices.ContainsFunc(found, func(a Anomaly) bool {
+		if found := anomaliesOf(bent); !slices.ContainsFunc(found, func(a Anomaly) bool {
 			return a.Name == "bank-imbalance" && strings.Contains(a.Detail, "adds up to")
 		}) {
 			t.Errorf("%s: found %v, want bank-imbalance", name, found)
@@ -113,7 +113,7 @@ func TestBentAppends(t *testing.T) {
 		{"a transaction reads what was aborted", "G1a-aborted-read", h.change(1, func(e *Event) bool { return e.Kind == Ended }, func(e *Event) { e.Commit = false })},
 		{"a transaction reads before the commit", "precommitted-read", h.insert(0, Event{Kind: Poll, Process: "b/0", Txn: "a/0/3", Topic: "l", Offset: 0, Value: "a/0/0#0"})},
 	} {
-		if found := Check(c.bent); !slices.ContainsFunc(found, func(a Anomaly) bool { return a.Name == c.want }) {
+		if found := anomaliesOf(c.bent); !slices.ContainsFunc(found, func(a Anomaly) bool { return a.Name == c.want }) {
 			t.Errorf("%s: found %v, want %s", c.name, found, c.want)
 		}
 	}
@@ -234,11 +234,11 @@ func TestTakeovers(t *testing.T) {
 		return History{{Kind: Grant, Process: "a", ProducerID: 1, Epoch: 5}, {Kind: Grant, Process: "b", ProducerID: 1, Epoch: 4, Since: since}}
 	}
 	// 0 means that the request time is that of the response
-	if found := Check(grants(0)); len(found) != 1 || found[0].Name != "epoch-regress" {
+	if found := anomaliesOf(grants(0)); len(found) != 1 || found[0].Name != "epoch-regress" {
 		t.Errorf("found %v, want epoch-regress", found)
 	}
 	late := append(History{{Kind: Round}}, grants(1)...)
-	if found := Check(late); len(found) != 0 {
+	if found := anomaliesOf(late); len(found) != 0 {
 		t.Errorf("found %v of two that asked at the same time", found)
 	}
 	o := &owner{}
@@ -322,12 +322,12 @@ func TestALateEndIsNamed(t *testing.T) {
 	second := h.find(0, of(Send, "t/0/1#0"))
 	came := Event{Kind: Mishap, Value: LateCopy, Request: "EndTxn", Process: "t/0", Since: second}
 	named := func(h History) bool {
-		return slices.ContainsFunc(Check(h), func(a Anomaly) bool {
+		return slices.ContainsFunc(anomaliesOf(h), func(a Anomaly) bool {
 			return a.Name == "G1a-aborted-read" && strings.Contains(a.Detail, fmt.Sprintf("a late duplicate of the request to commit t/0/0 arrived (event %d)", second+2))
 		})
 	}
 	if !named(h.insert(second+2, came)) {
-		t.Errorf("%v, want the late copy named", Check(h.insert(second+2, came)))
+		t.Errorf("%v, want the late copy named", anomaliesOf(h.insert(second+2, came)))
 	}
 	other := came
 	other.Process = "t/1"

@@ -115,7 +115,7 @@ func soundLog(from int) (h History) {
 }
 
 func TestSoundHistoryHasNoAnomaly(t *testing.T) {
-	for _, a := range Check(sound()) {
+	for _, a := range anomaliesOf(sound()) {
 		t.Error(a)
 	}
 }
@@ -157,7 +157,7 @@ func (h History) change(n int, pick func(*Event) bool, change func(*Event)) Hist
 	return bent
 }
 
-// For each way of corrupting a valid history of client operations in one place, Check reports the expected anomaly.
+// For each way of corrupting a valid history of client operations in one place, the checker reports the expected anomaly.
 func TestBentHistoriesAreFound(t *testing.T) {
 	h := sound()
 	kind := func(k Kind) func(*Event) bool { return func(e *Event) bool { return e.Kind == k } }
@@ -238,7 +238,7 @@ func TestBentHistoriesAreFound(t *testing.T) {
 		{"made in another order", "etl-order", h.change(0, of(View, "t/0/0#1"), func(e *Event) { e.Partition, e.Offset = 0, -1 })},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			found := Check(c.bent)
+			found := anomaliesOf(c.bent)
 			if !slices.ContainsFunc(found, func(a Anomaly) bool { return a.Name == c.want }) {
 				t.Errorf("found %v, want %s", found, c.want)
 			}
@@ -246,7 +246,7 @@ func TestBentHistoriesAreFound(t *testing.T) {
 	}
 }
 
-// Check reports no anomaly for behavior that clients may legitimately observe, such as an unconfirmed commit, a
+// The checker reports no anomaly for behavior that clients may legitimately observe, such as an unconfirmed commit, a
 // deliberate offset reset or a stale watermark of a deposed leader.
 func TestWhatIsNoAnomaly(t *testing.T) {
 	h := sound()
@@ -268,7 +268,7 @@ func TestWhatIsNoAnomaly(t *testing.T) {
 		"a fault that comes soon after the last": append(slices.Clone(h),
 			Event{Kind: Healed, At: 5 * time.Second, Within: time.Second, Each: time.Second}, Event{Kind: Fault, Value: "kill", At: 5 * time.Second}, Event{Kind: Round, At: 9 * time.Second}),
 	} {
-		for _, a := range Check(bent) {
+		for _, a := range anomaliesOf(bent) {
 			t.Errorf("%s: %v", name, a)
 		}
 	}
@@ -382,7 +382,7 @@ func TestBentHistoriesOfZombies(t *testing.T) {
 		"seen":             {withZombie(end, Event{Kind: View, Topic: "in", Offset: 9, Value: "t/0/9#0"}), "zombie-commit"},
 		"a record of then": {withZombie(Event{Kind: Send, Process: "t/0", Topic: "in", Value: "late", Txn: "t/0/9"}, Event{Kind: Ack, Process: "t/0", Topic: "in", Offset: 9, Value: "late"}), "zombie-write"},
 	} {
-		if found := Check(c.bent); !slices.ContainsFunc(found, func(a Anomaly) bool { return a.Name == c.want }) {
+		if found := anomaliesOf(c.bent); !slices.ContainsFunc(found, func(a Anomaly) bool { return a.Name == c.want }) {
 			t.Errorf("%s: found %v, want %s", name, found, c.want)
 		}
 	}
@@ -391,7 +391,7 @@ func TestBentHistoriesOfZombies(t *testing.T) {
 		"a record that was on its way":   withZombie(Event{Kind: Fail, Process: "t/0", Topic: "in", Value: "t/0/9#0"}),
 		"its successor commits meantime": withZombie(Event{Kind: End, Process: "t/1", Txn: "t/1/0", Commit: true}, Event{Kind: Ended, Process: "t/1", Txn: "t/1/0", Commit: true}),
 	} {
-		for _, a := range Check(sane) {
+		for _, a := range anomaliesOf(sane) {
 			t.Errorf("%s: %v", name, a)
 		}
 	}
@@ -422,3 +422,7 @@ func TestMembersChangeTheirProtocolOneByOne(t *testing.T) {
 		before = modern
 	}
 }
+
+// anomaliesOf returns every anomaly of a history, in the order of its events. An abandoned check is
+// included under the name NotJudged.
+func anomaliesOf(h History) []Anomaly { return newIndex(h).check() }

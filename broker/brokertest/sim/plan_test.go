@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/conformance/verify"
-	"github.com/oncelog/oncelog/internal/clientstyle"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -43,7 +42,7 @@ type workload struct {
 	recreates   bool     // there is a recreator
 	administers bool     // there is an administrator
 	pipelines   bool     // there are producers with five batches in flight from the first one on
-	style       clientstyle.Style
+	style       verify.Style
 	mishaps     verify.Mishaps
 }
 
@@ -136,14 +135,14 @@ func planOf(seed uint64) plan {
 	p.slowDownDisk()
 	p.administers, p.pipelines = seed%3 == 0, seed%2 == 1
 	if seed%4 == 2 {
-		p.useStyle([]clientstyle.Style{clientstyle.OldVersions, clientstyle.StaticEager, clientstyle.ServerAssign}[seed/4%3])
+		p.useStyle([]verify.Style{verify.OldVersions, verify.StaticEager, verify.ServerAssign}[seed/4%3])
 	}
 	p.recreates = !slices.ContainsFunc(p.faults, p.losesEntries) // the ledger does not protect the recreator's topics
 	return p
 }
 
 // useStyle makes the clients behave as those of another library, and gives each of their groups two members.
-func (w *workload) useStyle(s clientstyle.Style) {
+func (w *workload) useStyle(s verify.Style) {
 	w.style = s
 	for _, member := range []string{"etl-1", "member-0", "member-1"} {
 		if !slices.Contains(w.clients, member) {

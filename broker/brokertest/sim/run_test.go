@@ -22,7 +22,6 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/brokertest/internal/intercept"
 	"github.com/oncelog/oncelog/conformance/verify"
-	"github.com/oncelog/oncelog/internal/clientstyle"
 	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/log/vfs"
 )
@@ -255,10 +254,10 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 		cancel()
 		return sides.Wait()
 	}
-	c.load, err = verify.Start(clientstyle.With(ctx, n.style), n.recorder, verify.Options{
+	c.load, err = verify.Start(ctx, n.recorder, verify.Options{
 		Brokers: n.cluster.Addresses(), TransactionTimeout: transactionTimeout, Settle: 15 * time.Second, Seed: n.seed, Name: "sim",
 		Dial: n.dialOutside, Pace: 80, Mishaps: n.mishaps, Shares: n.shares, Lock: recordLock, Upgrades: n.upgrades,
-		Racks: n.clientRacks(), NoDeadLetters: n.seed%5 == 0,
+		Racks: n.clientRacks(), NoDeadLetters: n.seed%5 == 0, Style: n.style,
 		Only: func(process string) bool {
 			return slices.Contains(n.clients, process) || slices.Contains(groupMembers, process)
 		},

@@ -22,7 +22,7 @@
 // These clients use franz-go, which waits for the response to its first batch. So every second plan also has producers with five
 // batches in flight from the first one on (pipeliner_test.go), with TV1, TV2 or no transactions. The run fails if a batch is stored
 // before an earlier one, apart from the exceptions of guarantee 6, or if a batch behind one that an outage has failed gets
-// OUT_OF_ORDER_SEQUENCE_NUMBER. In one plan of four, the other clients drop franz-go's habits too (package clientstyle). They time
+// OUT_OF_ORDER_SEQUENCE_NUMBER. In one plan of four, the other clients drop franz-go's habits too (verify.Style). They time
 // out, raise their epoch, and go on after a failed transaction. They also use old request versions, eager groups, static members or
 // the new group protocol.
 //

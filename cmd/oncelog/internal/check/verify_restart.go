@@ -10,7 +10,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/conformance/verify"
-	"github.com/oncelog/oncelog/internal/restarts"
 	"github.com/oncelog/oncelog/internal/sleep"
 )
 
@@ -23,8 +22,8 @@ const (
 )
 
 // openBrokers connects to the brokers for --start and --restart, and starts them if necessary.
-func (f *runFlags) openBrokers(ctx context.Context, a *cli.App) (restarts.Brokers, error) {
-	brokers, err := restarts.Open(ctx, restarts.Options{
+func (f *runFlags) openBrokers(ctx context.Context, a *cli.App) (*conformance.Restarter, error) {
+	brokers, err := conformance.OpenRestarter(ctx, conformance.Config{
 		Brokers: f.brokers, AllowRemote: f.remote, Start: f.start, Restart: f.restart, Timeout: restartTimeout,
 	})
 	switch {
@@ -40,7 +39,7 @@ func (f *runFlags) openBrokers(ctx context.Context, a *cli.App) (restarts.Broker
 
 // A restartLoop restarts brokers while the clients work, and records that in the history.
 type restartLoop struct {
-	brokers  restarts.Brokers
+	brokers  *conformance.Restarter
 	recorder *verify.Recorder
 	floors   verify.Floors // of one round
 	random   *rand.Rand

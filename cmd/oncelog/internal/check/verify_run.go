@@ -19,7 +19,6 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/internal/manual"
-	"github.com/oncelog/oncelog/internal/restarts"
 )
 
 // runFlags are the flags of verify run.
@@ -39,7 +38,7 @@ type runFlags struct {
 
 	start   string
 	restart func(context.Context) error // nil without --restart
-	target  restarts.Brokers            // nil without --start and --restart
+	target  *conformance.Restarter      // nil without --start and --restart
 }
 
 func verifyRun(a *cli.App) *cobra.Command {
