@@ -27,7 +27,7 @@ func (r *Result) compareWithBaseline(baseline *Report) {
 	earlier := baseline.Results[i].Checks
 	markKnown(r.Checks, earlier)
 	switch fresh := slices.IndexFunc(r.Checks, Check.newlyDiffers); {
-	case baseline.Results[i].Verdict == Note && r.LostRecordsSince(baseline.Results[i]): // older releases noted wrong records
+	case baseline.Results[i].Verdict == Note && r.LostRecordsSince(baseline.Results[i]): // a stored note can cover wrong records
 		r.Reason = "the earlier report has only a note, which excuses no wrong records"
 		for j, c := range r.Checks {
 			r.Checks[j].Known = c.Known && !c.WrongRecords

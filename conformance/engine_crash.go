@@ -15,7 +15,7 @@ import (
 const (
 	crashArea    = "crash"
 	needsRestart = "needs a command that kills and restarts the broker (--restart)"
-	// keepsNoData is also how reports of earlier releases show that skip, so its wording must stay.
+	// keepsNoData also identifies that skip in a stored report, so its wording must stay.
 	keepsNoData = "needs a broker that stores its data; after the restart, it had none of the suite's topics and offsets"
 
 	offsetsByName = 9 // the last version of OffsetCommit and OffsetFetch with topic names

@@ -190,7 +190,7 @@ func (r Report) LeftOut() (lines string) {
 }
 
 // hasEveryOtherArea reports whether the results are from all areas but that of a crash. A report does not store the filter
-// of its run, and one of an earlier release lacks some cases, so the areas stand for the whole suite.
+// of its run, and a stored one can lack some cases, so the areas stand for the whole suite.
 func (r Report) hasEveryOtherArea() bool {
 	areas := map[string]bool{crashArea: true}
 	for _, one := range r.Results {

@@ -13,14 +13,14 @@ import (
 	"testing"
 )
 
-// ReadHistory reads a file that an earlier release wrote, with every event kind and field, and History.Write writes it
+// ReadHistory reads a stored history, with every event kind and field, and History.Write writes it
 // back identically.
 func TestSavedHistoriesStayReadable(t *testing.T) {
 	written, err := os.ReadFile("testdata/written.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
-	// That release lacked these kinds.
+	// The file lacks these kinds.
 	written = append(written, `{"kind":"complete","at":8}`+"\n"...)
 	written = append(written, `{"kind":"dead-letter","at":9,"topic":"t","value":"a","group":"g","deliveries":1,"type":"reject"}`+"\n"...)
 	written = append(written, `{"kind":"bump","at":10,"since":3,"process":"t/0","producer_id":2,"epoch":1,"error":"fenced"}`+"\n"...)

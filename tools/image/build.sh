@@ -113,8 +113,5 @@ for arch in $archs; do
   docker build -q --platform "linux/$arch" --build-arg "REPOSITORY=$repository" --build-arg "VERSION=$version" --build-arg "REVISION=$revision" \
     --build-arg "CREATED=$created" -t "$image:$version-$arch" "$scratch/$arch" >/dev/null
 done
-# Earlier releases called it oncelog/oncelog, which Compose files and tests may still name.
-for name in "$image" oncelog/oncelog; do
-  for tag in "$version" 8.0.0 latest; do docker tag "$image:$version-$(go env GOARCH)" "$name:$tag"; done
-done
+for tag in "$version" 8.0.0 latest; do docker tag "$image:$version-$(go env GOARCH)" "$image:$tag"; done
 docker images "$image"

@@ -92,12 +92,12 @@ func serveBystander(t *testing.T, l net.Listener, other *process) *bystander {
 	return b
 }
 
-// mustBeUntouched fails the test if the unrelated broker's console page got any request but GET /identity or GET
-// /api/state without a token.
+// mustBeUntouched fails the test if the unrelated broker's console page got any request but GET /identity
+// without a token.
 func (b *bystander) mustBeUntouched(t *testing.T) {
 	t.Helper()
 	for line := range strings.Lines(b.seen.String()) {
-		if line != "GET /identity \"\"\n" && line != "GET /api/state \"\"\n" {
+		if line != "GET /identity \"\"\n" {
 			t.Errorf("the page of another broker got %s", line)
 		}
 	}
@@ -125,7 +125,7 @@ func withPortAbove(t *testing.T, open func() string) (address string, above net.
 }
 
 // embed opens a broker in this process and returns its address. The broker reports the console pages in list; if list
-// is nil, it cannot report any, like an earlier release.
+// is nil, it cannot report any, like Kafka.
 func embed(t *testing.T, list *pages.List) string {
 	t.Helper()
 	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Pages: list, Properties: map[string]string{
@@ -224,7 +224,7 @@ func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 		long          bool
 	}{
 		"page elsewhere":  {open: dev("--faults"), found: true},
-		"earlier release": {open: func(t *testing.T, _ *pages.List) string { return embed(t, nil) }, probed: true, long: true},
+		"another product": {open: func(t *testing.T, _ *pages.List) string { return embed(t, nil) }, long: true},
 		"mapped ports":    {open: func(t *testing.T, list *pages.List) string { return embed(t, list) }, probed: true, long: true},
 		"no page":         {open: dev("--headless"), long: true},
 		"three brokers":   {open: dev("--faults", "--brokers", "3"), found: true, long: true},
@@ -303,32 +303,25 @@ func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
 	bystander.mustBeUntouched(t)
 }
 
-// oncelog reset finds the console page 1000 above the broker's port if the broker reports no page or, in a container,
-// one that is unreachable from outside.
+// oncelog reset finds the console page 1000 above the broker's port if the broker, in a container,
+// reports one that is unreachable from outside.
 func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 	t.Parallel()
-	for name, list := range map[string]*pages.List{"earlier release": nil, "mapped ports": new(pages.List)} {
-		t.Run(name, func(t *testing.T) {
-			address, above := withPortAbove(t, func() string { return embed(t, list) })
-			reset := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
-			page := console.New(console.Config{Client: []kgo.Opt{kgo.SeedBrokers(address)}, Reset: reset})
-			defer page.Close()
-			var handler http.Handler = page
-			if list != nil {
-				unused, err := freeport.Address()
-				if err != nil {
-					t.Fatal(err)
-				}
-				list.Set(pages.At("inside", net.TCPAddrFromAddrPort(netip.MustParseAddrPort(unused))))
-				handler = pages.Identify("inside", page)
-			}
-			server := &httptest.Server{Listener: above, Config: &http.Server{Handler: handler}}
-			server.Start()
-			defer server.Close()
-			if code, _, errOut := execute(t, "", "reset", "-b", address); code != cli.ExitOK {
-				t.Errorf("exit %d, %s", code, errOut)
-			}
-		})
+	list := new(pages.List)
+	address, above := withPortAbove(t, func() string { return embed(t, list) })
+	reset := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	page := console.New(console.Config{Client: []kgo.Opt{kgo.SeedBrokers(address)}, Reset: reset})
+	defer page.Close()
+	unused, err := freeport.Address()
+	if err != nil {
+		t.Fatal(err)
+	}
+	list.Set(pages.At("inside", net.TCPAddrFromAddrPort(netip.MustParseAddrPort(unused))))
+	server := &httptest.Server{Listener: above, Config: &http.Server{Handler: pages.Identify("inside", page)}}
+	server.Start()
+	defer server.Close()
+	if code, _, errOut := execute(t, "", "reset", "-b", address); code != cli.ExitOK {
+		t.Errorf("exit %d, %s", code, errOut)
 	}
 }
 

@@ -77,7 +77,7 @@ func TestHelpUsesStandardWords(t *testing.T) {
 	t.Parallel()
 	avoided := regexp.MustCompile(`(?i).{0,30}\b((un)?answer\w*|folders?|cop(y|ies)|doubled?|pages?)\b.{0,30}`)
 	allowed := regexp.MustCompile(strings.Join([]string{
-		"--own-folder", "--min-late-copies", // released names
+		"--own-folder", "--min-late-copies", // names of flags
 		"question that each answers",
 		"produce copy", "copies of the (directories|records)", // real copying
 		"HTML page", "written as a web page", "The page is one file", "do not open the page", // saved reports

@@ -183,7 +183,7 @@ func TestVerifyRun(t *testing.T) {
 	code, out, errOut, report := cli.ExitIncomplete, "", "", check.VerdictReport{}
 	for try := 1; code == cli.ExitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
 		report = check.VerdictReport{}
-		code, out, errOut = execute(t, "", "verify", "run", "-b", p.Bootstrap, "--for", fmt.Sprintf("%ds", 3<<(try-1)), "--lifetime", "2s", "--late", "0.3", "--lost", "0.05", "--cut", "0.05", "--zombies", "0.1", "--settle", "15s", "--history", history, "-o", "json")
+		code, out, errOut = execute(t, "", "verify", "run", "-b", p.Bootstrap, "--duration", fmt.Sprintf("%ds", 3<<(try-1)), "--lifetime", "2s", "--late", "0.3", "--lost", "0.05", "--cut", "0.05", "--zombies", "0.1", "--settle", "15s", "--history", history, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
 			t.Fatalf("exit %d, %v; said:\n%s", code, err, errOut)
 		}
@@ -216,7 +216,7 @@ func TestVerifyRunRefuses(t *testing.T) {
 	}{
 		{[]string{"--workload", "none"}, "append, bank, etl", cli.ExitUsage},
 		{[]string{"--late", "30"}, "--late must be between 0 and 1", cli.ExitUsage},
-		{[]string{"--for", "0s"}, "--duration must be more than 0s", cli.ExitUsage},
+		{[]string{"--duration", "0s"}, "--duration must be more than 0s", cli.ExitUsage},
 		{[]string{"-b", "192.0.2.1:9092"}, "--yes-this-cluster", cli.ExitUsage},
 		{[]string{"-b", "127.0.0.1:1"}, "127.0.0.1:1", cli.ExitUnreachable},
 	} {

@@ -169,7 +169,7 @@ func clusterStatusCommand(a *cli.App) *cobra.Command {
 }
 
 // fetchStatus requests the metadata, the quorum state and the fenced brokers, and returns the status that cluster
-// status prints. It omits information that an older broker cannot provide.
+// status prints. It omits what the brokers do not report, such as the quorum of Kafka with ZooKeeper.
 func fetchStatus(ctx context.Context, client *kgo.Client) (ClusterStatus, error) {
 	meta, err := kadm.NewClient(client).Metadata(ctx)
 	if err != nil {

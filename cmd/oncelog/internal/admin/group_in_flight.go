@@ -53,8 +53,8 @@ func addInFlight(ctx context.Context, a *cli.App, client *kgo.Client, f *cli.Eve
 		return err
 	}
 	states, failure := fetchStates(ctx, addresses, token, cluster.Cluster)
-	if others := otherConsoles(states); len(others) > 0 && ctx.Err() == nil {
-		confirmed, _, err := cli.PagesOfCluster(ctx, client, others...) // reportUnknown names what is missing
+	if hasOtherConsoles(states) && ctx.Err() == nil {
+		confirmed, _, err := cli.PagesOfCluster(ctx, client) // reportUnknown names what is missing
 		if err != nil {
 			return err
 		}
@@ -96,17 +96,12 @@ func fetchStates(ctx context.Context, addresses []string, token, clusterID strin
 	return found, errors.Join(failures...)
 }
 
-// otherConsoles returns the console addresses of the running brokers that states refer to. The console of dev
-// --processes lists them because it cannot inspect those processes itself.
-func otherConsoles(states []console.State) (others []string) {
-	for _, state := range states {
-		for _, n := range state.Nodes {
-			if n.Console != "" && n.State == "up" {
-				others = append(others, n.Console)
-			}
-		}
-	}
-	return others
+// hasOtherConsoles reports whether states refer to a running broker with its own console. The console
+// of dev --processes does, because it cannot inspect those processes itself.
+func hasOtherConsoles(states []console.State) bool {
+	return slices.ContainsFunc(states, func(state console.State) bool {
+		return slices.ContainsFunc(state.Nodes, func(n console.Node) bool { return n.Console != "" && n.State == "up" })
+	})
 }
 
 // reportUnknown prints a warning for the share-group partitions whose records in flight no console shows, because an

@@ -52,7 +52,7 @@ because a check was given up; in that case the directory is kept.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return chaos(cmd.Context(), a, &f) },
 	}
 	flags := cmd.Flags()
-	durationOn(flags, &f.time, "how long faults go on; each comes at least once")
+	flags.DurationVar(&f.time, "duration", time.Minute, "how long faults go on; each comes at least once")
 	flags.Uint64Var(&f.seed, "seed", 0, "seed for what clients and faults do; 0 chooses one and prints it")
 	flags.StringVar(&f.dir, "dir", "", "new or empty directory for the run (default: a temporary one)")
 	flags.BoolVar(&f.keep, "keep", false, "keep the directory even if the run passes")

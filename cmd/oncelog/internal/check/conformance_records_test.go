@@ -228,7 +228,7 @@ func TestLostAutoCreatedTopicIsNoSkip(t *testing.T) {
 	wantText(t, disruptedRun{restart: crashing(), bug: bug}.want(t, conformance.Fail, "crash/topic/1"), wrongRecordsHeading)
 }
 
-// Releases up to f8a6e590 only noted wrong records in a SHOULD case, and their reports do not mark such checks.
+// A stored report can have only a note for wrong records in a SHOULD case, with no mark on the check.
 func TestEarlierNoteExcusesNoWrongRecords(t *testing.T) {
 	d := disruptedRun{restart: crashing(), bug: harms["half a transaction"]}
 	failed, noted := d.wantExit(t, cli.ExitFailed, "crash/txn/4"), d.wantExit(t, cli.ExitFailed, "crash/txn/4")

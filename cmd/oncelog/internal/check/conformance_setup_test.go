@@ -29,7 +29,7 @@ func TestPlantedErrorFailsTheSetupOrTheRule(t *testing.T) {
 		wantText(t, r.Results[0].Reason, "its rule was not checked")
 		bug.run(t, cli.ExitOK, id, id)
 		for i := range r.Results[0].Checks {
-			r.Results[0].Checks[i].Setup = false // as in the report of an older release
+			r.Results[0].Checks[i].Setup = false // as in a stored report without this field
 		}
 		bug.run(t, cli.ExitOK, reportJSON(t, r), id)
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/verify"
@@ -78,17 +77,6 @@ type VerdictReport struct {
 	Replicas   *replicaReport   `json:"replicas,omitempty"`
 	Folder     string           `json:"folder,omitempty"`  // directory with the brokers' data, their logs and the history
 	History    string           `json:"history,omitempty"` // path of the history file
-}
-
-// durationOn adds the flag --duration, with its former name --for as an alias.
-func durationOn(flags *pflag.FlagSet, d *time.Duration, usage string) {
-	flags.DurationVar(d, "duration", time.Minute, usage)
-	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		if name == "for" {
-			name = "duration"
-		}
-		return pflag.NormalizedName(name)
-	})
 }
 
 // shownOfEach is how many anomalies of each name are printed.

@@ -80,7 +80,7 @@ because a check was given up or --restart failed; in these two cases the history
 	flags := cmd.Flags()
 	flags.StringSliceVarP(&f.brokers, "brokers", "b", []string{"localhost:9092"}, "the broker, host:port")
 	flags.BoolVar(&f.remote, "yes-this-cluster", false, "allow a broker on another machine")
-	durationOn(flags, &f.time, "how long the clients work")
+	flags.DurationVar(&f.time, "duration", time.Minute, "how long the clients work")
 	flags.Uint64Var(&f.seed, "seed", 0, "seed for what clients do and what happens to them; 0 chooses one and prints it")
 	flags.StringSliceVarP(&f.workloads, "workload", "w", verify.Workloads(), "what the clients do (repeat, or separate with commas); upgrade and share need a broker that supports them")
 	flags.DurationVar(&f.Lifetime, "lifetime", 8*time.Second, "kill each client after about this time; 0: never")

@@ -16,13 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/internal/pages"
-	"github.com/oncelog/oncelog/testkit/console"
 )
 
 // This file finds the console page of a broker. An address that the user has not named is sent a token or a modifying
-// request only after brokerPages.confirm has accepted it.
+// request only after confirmID has accepted it.
 
 // consoleAbove is the default distance of the page's port above the broker's port.
 const consoleAbove = 1000
@@ -35,13 +33,10 @@ type brokerPages struct {
 	address string       // where the command reached the broker
 	pages   []pages.Page // a page for the whole cluster comes first
 	control []pages.Page // control ports of a proxy in front of the broker
-
-	// metadata is set only for a broker that cannot list its pages: an earlier release, or another product.
-	metadata *kmsg.MetadataResponse
 }
 
-// requestPages asks the broker at address for its console pages and proxy control ports. For a broker that cannot list
-// them, it fetches the metadata instead, by which a page can be recognized.
+// requestPages asks the broker at address for its console pages and proxy control ports.
+// A broker of another product reports none.
 func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*brokerPages, error) {
 	response, err := pages.Request().RequestWith(ctx, broker)
 	if err != nil {
@@ -51,30 +46,12 @@ func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*
 	if b.control, _, err = pages.OfProxy.Read(response); err != nil {
 		return nil, err
 	}
-	var listed bool
-	if b.pages, listed, err = pages.OfBroker.Read(response); listed || err != nil {
-		return b, err
-	}
-	request := kmsg.NewPtrMetadataRequest()
-	request.Version, request.Topics = 4, []kmsg.MetadataRequestTopic{}
-	if b.metadata, err = clients.Metadata(ctx, broker, request); err != nil && len(b.control) == 0 {
-		return nil, fmt.Errorf("it does not report the address of its console, and its cluster id is unknown: %w", err)
-	}
-	return b, nil
-}
-
-// wanted returns the console pages to look for: those that the broker listed or, for a broker that cannot list them,
-// one page without an id.
-func (b *brokerPages) wanted() []pages.Page {
-	if b.metadata != nil {
-		return []pages.Page{{}}
-	}
-	return b.pages
+	b.pages, _, err = pages.OfBroker.Read(response)
+	return b, err
 }
 
 // candidates returns the addresses at which a console page may be reachable. The last is the default distance above the
-// broker's port: it serves containers whose ports are mapped with the same shift, and brokers that cannot list their
-// pages.
+// broker's port: it serves containers whose ports are mapped with the same shift.
 func (b *brokerPages) candidates(page pages.Page) (all []string) {
 	host, port, err := net.SplitHostPort(b.address)
 	if err != nil {
@@ -101,34 +78,15 @@ func (b *brokerPages) locate(ctx context.Context, page pages.Page, guess time.Du
 		if reported := strings.HasSuffix(address, fmt.Sprint(":", page.Port)); reported {
 			timeout = HalfTime(ctx, guess)
 		}
-		err := b.confirm(ctx, page, address, timeout)
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		err := confirmID(attempt, address, page.ID)
+		cancel()
 		if err == nil {
 			return address, nil
 		}
 		failures = append(failures, err.Error())
 	}
-	if page.ID == "" {
-		failures = slices.Insert(failures, 0, "the broker does not report the address of its console")
-	}
 	return "", errors.New(strings.Join(failures, "; "))
-}
-
-// confirm returns nil if the server at address is the given console page of the broker: it has the page's id or, for a
-// broker that cannot list its pages, shows the same cluster. It sends no token.
-func (b *brokerPages) confirm(ctx context.Context, page pages.Page, address string, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if b.metadata == nil || page.ID != "" {
-		return confirmID(ctx, address, page.ID)
-	}
-	var state console.State
-	if err := getWithoutToken(ctx, address, "/api/state", &state); err != nil {
-		return err
-	}
-	if !showsCluster(&state, b.metadata) {
-		return fmt.Errorf("the console at %s shows another cluster", address)
-	}
-	return nil
 }
 
 // confirmID returns nil if the HTTP server at address reports id as the identity of its console page. It sends no token.
@@ -141,24 +99,6 @@ func confirmID(ctx context.Context, address, id string) error {
 		return fmt.Errorf("the console at %s belongs to another broker", address)
 	}
 	return nil
-}
-
-// showsCluster reports whether a console's state describes the same cluster as a Metadata response. Cluster ids can be
-// equal by configuration, so the ports of the brokers must match too. Hosts are not compared, because they depend on
-// the client's address.
-func showsCluster(state *console.State, metadata *kmsg.MetadataResponse) bool {
-	if metadata.ClusterID == nil || *metadata.ClusterID != state.ClusterID || len(metadata.Brokers) == 0 {
-		return false
-	}
-	for _, b := range metadata.Brokers {
-		same := func(n console.Node) bool {
-			return n.ID == b.NodeID && strings.HasSuffix(n.Address, fmt.Sprint(":", b.Port))
-		}
-		if !slices.ContainsFunc(state.Nodes, same) {
-			return false
-		}
-	}
-	return true
 }
 
 // errNoPage reports that no HTTP server has responded.
@@ -216,7 +156,7 @@ func FindPage(ctx context.Context, address string, control bool) (string, error)
 	case err != nil:
 		b = &brokerPages{address: named.Host, pages: recorded}
 	}
-	wanted := b.wanted()
+	wanted := b.pages
 	if control && len(b.control) > 0 {
 		wanted = b.control
 	}
@@ -240,8 +180,8 @@ func RecordedPage(ctx context.Context, brokers []string) string {
 }
 
 // PagesOfCluster returns the confirmed addresses of the console pages of all brokers, and the reasons why some are
-// missing. For a broker that cannot list its pages, it also tries the addresses in also.
-func PagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (found, missing []string, err error) {
+// missing.
+func PagesOfCluster(ctx context.Context, client *kgo.Client) (found, missing []string, err error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{}
 	cluster, err := request.RequestWith(ctx, client)
@@ -253,33 +193,27 @@ func PagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (fo
 	var wg sync.WaitGroup // concurrently: behind a firewall, each takes its whole timeout
 	for i, b := range cluster.Brokers {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-		wg.Go(func() { each[i], failures[i] = pagesOfMember(ctx, address, client.Broker(int(b.NodeID)), also) })
+		wg.Go(func() { each[i], failures[i] = pagesOfMember(ctx, address, client.Broker(int(b.NodeID))) })
 	}
 	wg.Wait()
 	return distinct(slices.Concat(each...)), distinct(slices.Concat(failures...)), nil
 }
 
-// pagesOfMember returns the confirmed addresses of one broker's console pages, and the reasons why some are missing. If
-// the broker cannot list its pages, it also tries the addresses in also.
-func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor, also []string) (found, missing []string) {
+// pagesOfMember returns the confirmed addresses of one broker's console pages, and the reasons why some are missing.
+func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor) (found, missing []string) {
 	requestCtx, cancel := context.WithTimeout(ctx, HalfTime(ctx, GuessTime))
 	defer cancel()
 	b, err := requestPages(requestCtx, address, broker)
 	if err != nil {
 		return nil, []string{fmt.Sprintf("ask the broker at %s for its console: %v", address, err)}
 	}
-	if len(b.wanted()) == 0 {
+	if len(b.pages) == 0 {
 		return nil, []string{fmt.Sprintf("the broker at %s serves no console", address)}
 	}
-	for _, page := range b.wanted() {
+	for _, page := range b.pages {
 		if at, err := b.locate(ctx, page, GuessTime); err != nil {
 			missing = append(missing, err.Error())
 		} else {
-			found = append(found, at)
-		}
-	}
-	for _, at := range also {
-		if b.metadata != nil && b.confirm(ctx, pages.Page{}, at, HalfTime(ctx, GuessTime)) == nil {
 			found = append(found, at)
 		}
 	}

@@ -103,7 +103,7 @@ func bitnamiObstacle(root fs.FS, checkWritable func(dir string) error) string {
 		return err == nil
 	}
 	const ownFile = "oncelog.json"
-	if has(imageLogDirs, ownFile) { // releases up to f10c5dd8 ignored the volume
+	if has(imageLogDirs, ownFile) { // data that was stored beside the volume
 		return fmt.Sprintf("the broker keeps using %s, which has data from an earlier start. To move the data, stop the container, "+
 			"copy the files of that directory to %s, and set KAFKA_LOG_DIRS=%[2]s", imageLogDirs, bitnamiLogDirs)
 	}
