@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // With --port, the first listener keeps its protocol and its own settings, and the console can use it.
@@ -51,12 +53,12 @@ func TestDevKeepsTheListenerOfItsSettings(t *testing.T) {
 				"listener.name.out.plain." + users},
 			client{certificate, password}, []client{{none, password}, {certificate}},
 		},
-		"a secured PLAINTEXT, with the listener's settings": {
-			[]string{"listeners=SSL://:9093", mapped + "PLAINTEXT:SSL", "listener.name.ssl.ssl.client.auth=required"},
-			client{certificate}, []client{{none}},
+		"a login beside a secured PLAINTEXT": {
+			[]string{"listeners=SASL_SSL://:9093", mapped + "SASL_SSL:SASL_SSL,PLAINTEXT:SSL", "listener.name.sasl_ssl.plain." + users},
+			client{none, password}, []client{{none}, {certificate}},
 		},
 		"a secured PLAINTEXT, with its settings": {
-			[]string{"listeners=SASL_PLAINTEXT://:9093", mapped + "PLAINTEXT:SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol=PLAIN",
+			[]string{"listeners=PLAINTEXT://:9093", mapped + "PLAINTEXT:SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol=PLAIN",
 				"listener.name.plaintext.plain." + module + `username="alice" password="secret" user_alice="secret";`},
 			client{password}, []client{{}},
 		},
@@ -66,7 +68,7 @@ func TestDevKeepsTheListenerOfItsSettings(t *testing.T) {
 		},
 	} {
 		layouts := []string{"", "--faults"}
-		if !strings.HasPrefix(name, "a secured") { // the brokers of a cluster would also use that listener between them
+		if !strings.Contains(name, "a secured") { // the brokers of a cluster would also use that listener between them
 			layouts = append(layouts, "--faults --brokers 3")
 		}
 		for _, layout := range layouts {
@@ -91,6 +93,25 @@ func TestDevKeepsTheListenerOfItsSettings(t *testing.T) {
 					}
 				}
 			})
+		}
+	}
+}
+
+// Where Kafka does not start with a listener, dev does not open one without TLS or a login instead.
+func TestDevRefusesAListenerThatItCannotServeAsConfigured(t *testing.T) {
+	t.Parallel()
+	const mapped = " listener.security.protocol.map="
+	for settings, want := range map[string]string{
+		"listeners=OUTSIDE://:1":                                   "set the security protocol of OUTSIDE",
+		"listeners=SASL_SSL://:1" + mapped + "PLAINTEXT:PLAINTEXT": "set the security protocol of SASL_SSL",
+		"listeners=SASL_SSL://:1" + mapped + "PLAINTEXT:SSL":       "set the security protocol of SASL_SSL",
+		"listeners=SASL_SSL:1":                                     "must have the form NAME://host:port",
+	} {
+		for _, layout := range []string{"", "--faults", "--brokers 3"} {
+			line := slices.Concat(strings.Fields("dev --port 0 "+layout), asSettings(strings.Fields(settings)...))
+			if code, _, errOut := execute(t, "", line...); code != cli.ExitUsage || !strings.Contains(errOut, want) {
+				t.Errorf("%s: exit %d, %s; want %q", line, code, errOut, want)
+			}
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,11 +31,10 @@ func (f *devFlags) placeListener(properties map[string]string, portGiven bool) e
 	}
 	for _, l := range splitListeners(value) {
 		if l.address == "" {
-			f.warnings = append(f.warnings, fmt.Sprintf("the listener %q is ignored, because it is not of the form NAME://host:port. "+
-				"Kafka does not start with it", l.text))
+			return cli.Usage("the listener %q in the setting listeners must have the form NAME://host:port", l.text)
 		}
 	}
-	clients := slices.DeleteFunc(clientListeners(properties), func(l listener) bool { return l.address == "" })
+	clients := clientListeners(properties)
 	if len(clients) > 0 {
 		f.keepFirst(properties, clients)
 	}
@@ -63,43 +61,21 @@ func (f *devFlags) placeListener(properties map[string]string, portGiven bool) e
 	return nil
 }
 
-// keepFirst makes the first of the configured listeners for clients that of dev, and warns of the others.
+// keepFirst makes the first of the configured listeners for clients that of dev, and warns of the
+// others. A listener with the name PLAINTEXT comes first if the protocol map secures it. The broker
+// rejects a listener that has no protocol.
 func (f *devFlags) keepFirst(properties map[string]string, clients []listener) {
-	first := clients[0].name
-	// Releases up to f10c5dd8 named the listener PLAINTEXT, and advised to secure that name in the protocol map.
-	switch {
-	case protocolOf(properties, plaintext) == plaintext && !hasProtocol(properties, first):
+	f.listener = clients[0].name
+	hasPlaintext := slices.ContainsFunc(clients, func(l listener) bool { return l.name == plaintext })
+	if hasPlaintext && protocolOf(properties, plaintext) != plaintext {
 		f.listener = plaintext
-		f.warnings = append(f.warnings, fmt.Sprintf("clients connect with PLAINTEXT, because listener.security.protocol.map lacks "+
-			"the listener %s. Kafka does not start without that entry", first))
-	case protocolOf(properties, plaintext) == plaintext:
-		f.listener = first
-	case slices.ContainsFunc(clients, func(l listener) bool { return l.name == plaintext }):
-		first, f.listener = plaintext, plaintext
-	default:
-		f.renameToPlaintext(properties, first)
 	}
 	for _, l := range clients {
-		if l.name != first {
+		if l.name != f.listener {
 			f.warnings = append(f.warnings, fmt.Sprintf("the listener %s is dropped: with --port, which the test packages pass, clients "+
 				"connect only to %s, with %s. To use another listener, remove the others from listeners",
-				l.text, first, protocolOf(properties, f.listener)))
+				l.text, f.listener, protocolOf(properties, f.listener)))
 		}
-	}
-}
-
-// renameToPlaintext gives the listener name the name PLAINTEXT, and with that the protocol that the map has for PLAINTEXT.
-func (f *devFlags) renameToPlaintext(properties map[string]string, name string) {
-	f.listener = plaintext
-	for setting, value := range maps.Clone(properties) {
-		if rest, ok := strings.CutPrefix(setting, listenerPrefix(name)); ok {
-			setDefault(properties, listenerPrefix(plaintext)+rest, value)
-		}
-	}
-	own, used := protocolOf(properties, name), protocolOf(properties, plaintext)
-	if own != used && (usesTLS(own) || strings.HasPrefix(own, "SASL")) {
-		f.warnings = append(f.warnings, fmt.Sprintf("clients connect with %s, not %s, because listener.security.protocol.map has "+
-			"PLAINTEXT:%[1]s. Remove that entry to keep the protocol of the listener %[3]s", used, own, name))
 	}
 }
 
@@ -119,12 +95,6 @@ func (f *devFlags) advertiseOwnAddress(properties map[string]string, clients []l
 		moved := at >= 0 && isOld && oldPort != strconv.Itoa(f.port)
 		switch {
 		case advertised.text == "auto", at >= 0 && !isOwn:
-		case !isOwn && advertised.name == plaintext: // releases up to f10c5dd8 gave that name to the listener
-			f.warnings = append(f.warnings, fmt.Sprintf("%s=%s has the name of no listener, so it counts for %s. Kafka does not start with it",
-				setting, advertised.text, f.listener))
-			if isFixed {
-				kept = slices.Insert(kept, 0, f.listener+"://"+advertised.address) // an entry with the right name overrides it
-			}
 		case !isOwn:
 			kept = append(kept, advertised.text) // a controller's, or one that the broker rejects
 		case isFixed && !moved:

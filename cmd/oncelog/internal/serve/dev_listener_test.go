@@ -23,20 +23,14 @@ func TestAPortChangesOnlyTheAddress(t *testing.T) {
 		{name: "no listeners", settings: "num.partitions=3", want: "PLAINTEXT"},
 		{name: "TLS", settings: "listeners=SSL://:9093 listener.name.ssl.ssl.client.auth=required", want: "SSL"},
 		{name: "another name", settings: "listeners=outside://:9093" + protocolMap + "OUTSIDE:SSL", want: "OUTSIDE"},
-		{name: "no protocol", settings: "listeners=OUTSIDE://:1", want: "PLAINTEXT", warning: "lacks the listener OUTSIDE"},
-		{name: "not in the map", settings: "listeners=SSL://:1" + protocolMap + "PLAINTEXT:PLAINTEXT", want: "PLAINTEXT",
-			warning: "lacks the listener SSL"},
-		{name: "malformed", settings: "listeners=localhost:1", want: "PLAINTEXT", warning: "not of the form"},
 		{name: "after a controller", settings: "listeners=C://:1,SSL://:2 controller.listener.names=C", want: "SSL"},
 		{name: "a second listener",
 			settings: "listeners=PLAINTEXT://:1,SSL://:2 advertised.listeners=SSL://a:2 listener.name.ssl.ssl.client.auth=none",
 			want:     "PLAINTEXT", warning: "the listener SSL://:2 is dropped"},
-		{name: "a secured PLAINTEXT", settings: "listeners=SSL://:1 advertised.listeners=SSL://a:1" + protocolMap + "PLAINTEXT:SSL",
-			want: "PLAINTEXT"},
 		{name: "a secured PLAINTEXT after an open one", settings: "listeners=OPEN://:1,PLAINTEXT://:2" + protocolMap + "OPEN:PLAINTEXT,PLAINTEXT:SSL",
 			want: "PLAINTEXT", warning: "the listener OPEN://:1 is dropped"},
 		{name: "a PLAINTEXT that is less secure", settings: "listeners=SASL_SSL://:1" + protocolMap + "SASL_SSL:SASL_SSL,PLAINTEXT:SSL",
-			want: "PLAINTEXT", warning: "clients connect with SSL, not SASL_SSL"},
+			want: "SASL_SSL"},
 		{name: "a misspelled listener", settings: "listeners=SSL://:1 listener.name.sssl.ssl.client.auth=required",
 			want: "SSL", warning: "listener.name.sssl.ssl.client.auth has no effect"},
 		{name: "a listener in capitals", settings: "listeners=SSL://:1 listener.name.SSL.ssl.client.auth=required",
@@ -46,8 +40,8 @@ func TestAPortChangesOnlyTheAddress(t *testing.T) {
 		{name: "another address", settings: "advertised.listeners=PLAINTEXT://a:2", want: "PLAINTEXT", warning: "PLAINTEXT://a:2 is ignored"},
 		{name: "an address that leads to a fixed port", settings: "advertised.listeners=PLAINTEXT://a:9092", port: 7,
 			want: "PLAINTEXT", advertised: "PLAINTEXT://a:9092"},
-		{name: "the address of the former name", settings: "listeners=SSL://:1 advertised.listeners=PLAINTEXT://a:2", port: 7,
-			want: "SSL", advertised: "SSL://a:2", warning: "it counts for SSL"},
+		{name: "an address for a missing PLAINTEXT", settings: "listeners=SSL://:1 advertised.listeners=PLAINTEXT://a:2", port: 7,
+			want: "SSL", advertised: "PLAINTEXT://a:2"}, // which the broker rejects
 		{name: "the address of no listener", settings: "advertised.listeners=SSL://a:2", want: "PLAINTEXT", advertised: "SSL://a:2"},
 		{name: "permissions of certificates", settings: "listeners=SSL://:1 ssl.client.auth=required" + authorizer, want: "SSL"},
 		{name: "the same behind the proxy", settings: "listeners=SSL://:1 ssl.client.auth=required" + authorizer, faults: true,
@@ -81,6 +75,7 @@ func TestListenersThatAPortCannotMove(t *testing.T) {
 		setting, want string
 	}{
 		{withTLS, "listeners=SSL://:1", "remove the setting or these flags"},
+		{&devFlags{brokers: 1}, "listeners=SASL_SSL:9093", "must have the form NAME://host:port"},
 		{&devFlags{brokers: 3, processes: true}, "listeners=SSL://:1", "omit --processes"},
 	} {
 		test.flags.set = []string{test.setting}

@@ -55,18 +55,6 @@ func protocolOf(properties map[string]string, name string) string {
 	return name
 }
 
-// hasProtocol reports whether the broker finds a security protocol for the listener with this name in upper case.
-func hasProtocol(properties map[string]string, name string) bool {
-	entries, isSet := properties["listener.security.protocol.map"]
-	if !isSet {
-		return slices.Contains([]string{plaintext, "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, name)
-	}
-	return slices.ContainsFunc(auth.SplitList(strings.ToUpper(entries)), func(entry string) bool {
-		listener, _, _ := strings.Cut(entry, ":")
-		return strings.TrimSpace(listener) == name
-	})
-}
-
 // listenerPrefix returns the prefix of the settings that apply only to the named listener.
 func listenerPrefix(name string) string { return auth.ListenerPrefix + strings.ToLower(name) + "." }
 
