@@ -26,10 +26,9 @@ func TestNoWaitForADeletedTopic(t *testing.T) {
 		if err := errors.Join(b.metadata.DeleteTopic(ctx, made.ID), <-waited); err != nil {
 			t.Error(err)
 		}
-		for _, offset := range []int64{0, b.image().Offset + 1000} {
-			if err := b.topics.waitReady(ctx, awaitServedRequest{cluster.UUID{1}, 1, offset}); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("an unknown topic at offset %d: %v, want a timeout", offset, err)
-			}
+		future := awaitServedRequest{cluster.UUID{1}, 1, b.image().Offset + 1000}
+		if err := b.topics.waitReady(ctx, future); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("an unknown topic at a future offset: %v, want a timeout", err)
 		}
 	})
 }

@@ -211,7 +211,6 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 	close(b.life.serving)
 	b.topics.reconcile(ctx, image)
 	b.life.following.Store(true)
-	b.member.MarkStarted()
 	b.life.tasks.Go(func() { b.topics.run(background) })
 	b.member.Run(background, &b.life.tasks)
 	b.life.tasks.Go(func() { (&controller{b: b}).run(background) })
@@ -328,7 +327,8 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 		for kerr.IsRetriable(err) && sleep.For(ctx, coordinatorRetry) { // setting a level twice stores it once
 			err = b.metadata.SetFeature(ctx, name, level)
 		}
-		if name == cluster.ShareVersion && errors.Is(err, kerr.InvalidUpdateVersion) { // in a rolling upgrade, the last broker raises it
+		if name == cluster.ShareVersion && errors.Is(err, kerr.InvalidUpdateVersion) {
+			// A controller of 616dea48 does not raise this level while a broker is down.
 			b.logger.Warn("the feature keeps its level", "feature", name, "level", b.image().Feature(name), "error", err)
 		} else if err != nil {
 			return err

@@ -65,7 +65,7 @@ func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 }
 
 // lastTimeout returns the time until the last open transaction in the cluster times out, among those that do so within
-// limit (see txn.Coordinator.LastTimeout). A broker that does not respond, such as one of an earlier release, is
+// limit (see txn.Coordinator.LastTimeout). A broker that does not respond is
 // skipped and aborts its transactions once PassTime has moved the clock.
 func (b *Broker) lastTimeout(ctx context.Context, limit time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
@@ -184,7 +184,7 @@ func (b *Broker) localLogEnds(ctx context.Context) logEnds {
 
 // allLogEnds collects the end offsets of all partitions from all running brokers, by topic id. A leader's offset takes precedence.
 //
-// Errors: that of a running broker that cannot respond, such as one of an earlier release.
+// Errors: that of a running broker that cannot respond.
 func (b *Broker) allLogEnds(ctx context.Context) (map[cluster.UUID][]int64, error) {
 	type nodeEnds struct {
 		ends logEnds
@@ -198,7 +198,7 @@ func (b *Broker) allLogEnds(ctx context.Context) (map[cluster.UUID][]int64, erro
 		defer cancel()
 		ends, err := askPeer[struct{}, logEnds](callCtx, b, node, peerLogEnds, struct{}{})
 		if err != nil {
-			err = fmt.Errorf("broker %d does not follow; upgrade it if it runs an earlier release: %w", node, err)
+			err = fmt.Errorf("broker %d does not report its end offsets: %w", node, err)
 		}
 		return nodeEnds{ends, err}, err == nil || b.node.Hears(node)
 	})

@@ -17,10 +17,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// A refusedValue is a value with which release f10c5dd8 starts, and Kafka 4.4 does not.
+// A refusedValue is a value that stored settings can have, and with which Kafka 4.4 does not start.
 type refusedValue struct {
 	value string
-	plain string // a value with the meaning that it had there
+	plain string // a value with the same meaning
 }
 
 // refusedValues returns, for each kind of such a value, all the settings that can have it.
@@ -35,7 +35,7 @@ func refusedValues(t *testing.T) map[string]map[string]refusedValue {
 			"log.cleaner.io.max.bytes.per.second": {"inf", "Infinity"},
 			"num.replica.fetchers":                {"0", "1"},
 			"process.roles":                       {"broker,x", "broker"},
-			// f10c5dd8 ignored these.
+			// These count as the default.
 			"group.coordinator.rebalance.protocols": {"CLASSIC", "classic,consumer,streams"},
 			"max.decompressed.message.bytes":        {"1MB", "2147483639"},
 		},

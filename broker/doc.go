@@ -73,7 +73,6 @@ package broker
 //	config.go               has Config, and the exported functions for settings
 //	storage.go              opens the data directory and the metadata
 //	peer.go                 sends and handles calls between brokers
-//	features.go             checks that all brokers support a feature level
 //	health.go               reports whether the broker is ready
 //	metrics.go              exports metrics, with metrics_deadletters.go; metrics_js.go is the stub for browsers
 //

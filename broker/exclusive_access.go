@@ -15,8 +15,7 @@ import (
 // only clients with this id, and the requests of other clients wait. A broker that loses contact with this one serves
 // all clients again.
 //
-// Errors: that of do; or that of a broker that cannot hold its clients, such as one of an earlier release, in which
-// case do is not called.
+// Errors: that of do; or that of a broker that cannot hold its clients, in which case do is not called.
 func (b *Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error {
 	id := "oncelog-fixture-" + rand.Text()
 	defer func() {
@@ -42,7 +41,7 @@ func (b *Broker) broadcastGate(ctx context.Context, r server.GateRequest) error 
 			return nil, false
 		}
 		if _, err := askPeer[server.GateRequest, struct{}](callCtx, b, node, peerClientGate, r); err != nil && b.node.Hears(node) {
-			return fmt.Errorf("broker %d cannot let its clients wait; upgrade it if it runs an earlier release: %w", node, err), true
+			return fmt.Errorf("broker %d cannot let its clients wait: %w", node, err), true
 		}
 		return nil, false
 	})

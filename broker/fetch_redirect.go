@@ -16,7 +16,7 @@ import (
 
 // This file has the leader's part of KIP-392: it redirects a consumer to a follower in the consumer's rack. The leader
 // first asks the follower whether it would serve that fetch. So no consumer is sent to a follower that would send it
-// back, or that runs an earlier release.
+// back.
 
 const (
 	// offerTimeout is how long a fetch waits for followers to respond. A follower may itself wait 500 ms for its lease.

@@ -46,7 +46,7 @@ const (
 	peerReadOffers                     // follower: confirm that it would serve a consumer
 	peerDeadLetters                    // partition leader: append a batch of dead letters
 	peerResumeLetters                  // partition leader: write the dead letters that stored states require
-	peerFeatures                       // any node: report the supported feature levels
+	peerFeatures                       // any node: report the supported feature levels, for a controller of 616dea48
 	peerLateTopics                     // any node: begin or end a late change of topics, in the strict mode
 	peerLateMarkers                    // any node: respond once the late markers are written, in the strict mode
 	peerBeginReset                     // any node: discard the requests of clients that have disconnected

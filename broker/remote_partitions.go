@@ -124,7 +124,7 @@ func (b *Broker) localPeerStates(ids []replication.PartitionID) []peerState {
 type awaitServedRequest struct {
 	Topic      cluster.UUID `json:"topic"`
 	Partitions int          `json:"partitions"`
-	// Offset is that of metadata in which the topic has been created, or 0 from a release up to 993047a3.
+	// Offset is that of metadata in which the topic has been created.
 	Offset int64 `json:"offset"`
 }
 

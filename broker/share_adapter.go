@@ -40,8 +40,8 @@ func (b *Broker) deliveryCause(ctx context.Context) *event.Event {
 // longestMemberID is the maximum length of a member id: that of a UUID as text.
 const longestMemberID = 36
 
-// requireShareGroups returns an error unless the feature share.version is at least 1. A cluster that an older release
-// created lacks it until it is upgraded.
+// requireShareGroups returns an error unless the feature share.version is at least 1. A cluster that was founded
+// without it lacks it until its level is raised.
 //
 // Errors: UNSUPPORTED_VERSION.
 func (b *Broker) requireShareGroups() error {

@@ -79,7 +79,6 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings.Broker, isNew boo
 	}
 	if b.plan.Joins {
 		metadata.Forward, metadata.Fenced = b.forwardChange, b.member.Fenced
-		metadata.CheckSupport = b.checkPeersSupport
 	}
 	if err := b.retryWhileDiskFull(ctx, isNew, func() (err error) {
 		b.metadata, err = cluster.Open(ctx, b.node, b.plan.VoterIDs(), b.cfg.FS, metadata)

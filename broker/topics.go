@@ -296,7 +296,7 @@ func (t *topics) waitReady(ctx context.Context, q awaitServedRequest) error {
 	isDeleted := func() bool {
 		image := t.b.image()
 		_, exists := image.TopicByID(q.Topic)
-		return !exists && q.Offset > 0 && image.Offset >= q.Offset
+		return !exists && image.Offset >= q.Offset
 	}
 	var found *topic
 	if err := t.wait(ctx, func(s *topicSet) bool {

@@ -136,7 +136,7 @@ func (l *Log) forgetApplied() error {
 
 // readApplied loads the file that records the last applied Raft entry, if it matches this log, that is, if the log has
 // an entry with the same index and term, which identify an entry permanently. A power failure may have removed that
-// entry, and an older release may have stored others in its place. An unreadable entry is not reported here, but when
+// entry, and others may have been stored in its place. An unreadable entry is not reported here, but when
 // it is next read.
 //
 // A file that points beyond the log end is removed. A sole voter that lost entries may reuse their term, and the file

@@ -17,7 +17,6 @@ import (
 // File names in a partition's directory. Segment files are named as in Kafka: the segment's base offset in 20 digits,
 // then a suffix.
 const (
-	formatFile = "format"
 	metaFile   = "meta"
 	epochFile  = "leader-epoch-checkpoint"
 	flushFile  = "flushed"

@@ -275,18 +275,6 @@ func TestResetToSnapshot(t *testing.T) {
 }
 
 func TestNewerFormatIsRefused(t *testing.T) {
-	fs := newDisk()
-	l := mustOpen(t, fs, Config{})
-	put(t, l, plain(1, 1))
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := writeFile(fs, filepath.Join(l.dir, formatFile), []byte("oncelog partition log 2\n"), true); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Open(l.dir, Config{}, Options{FS: fs}); !errors.Is(err, ErrNewerFormat) {
-		t.Errorf("format 2: %v", err)
-	}
 	newer := meta{}.encode()
 	binary.BigEndian.PutUint32(newer[4:], 2)
 	if _, err := decodeMeta(newer); !errors.Is(err, ErrNewerFormat) {

@@ -3,8 +3,6 @@ package log
 import (
 	"bytes"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -111,43 +109,5 @@ func TestRowOfAnImpossiblePayload(t *testing.T) {
 		if got, err := decodeRow(appendRow(nil, r)); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
-	}
-}
-
-// A log directory that a killed older release left (testdata/older, with a format file per partition and all payloads
-// in a file) opens with all its entries, accepts appends and reopens unchanged.
-func TestFolderOfAnOlderProgram(t *testing.T) {
-	fs := newDisk()
-	dir := filepath.FromSlash(testDir)
-	files, err := os.ReadDir(filepath.Join("testdata", "older"))
-	if err := errors.Join(err, fs.MkdirAll(dir, dirPerm)); err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range files {
-		b, err := os.ReadFile(filepath.Join("testdata", "older", f.Name()))
-		if err := errors.Join(err, writeFile(fs, filepath.Join(dir, f.Name()), b, true)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	l := mustOpen(t, fs, Config{})
-	list := contents(t, l)
-	if len(list) != 5 || !strings.HasPrefix(list[0], "1 1 configuration 0 81a753657276657273") {
-		t.Fatalf("%d entries: %q", len(list), list)
-	}
-	if l.EndOffset() != 3 {
-		t.Errorf("log ends at offset %d, want 3", l.EndOffset())
-	}
-	put(t, l, plain(1, 1))
-	putKind(t, l, l.LastTerm(), KindConfiguration, make([]byte, 40))
-	want := contents(t, l)
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	again := mustOpen(t, fs, Config{})
-	if got := contents(t, again); strings.Join(got, "\n") != strings.Join(want, "\n") {
-		t.Errorf("opened again: %q, want %q", got, want)
-	}
-	if row, err := again.Row(7); err != nil || row.PayloadPosition != 36 {
-		t.Errorf("second payload: %+v, %v; want it behind the first, at 36", row, err)
 	}
 }

@@ -7,15 +7,10 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
-	"strings"
 
 	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/log/vfs"
 )
-
-// formatText is the content of the format file, as older releases wrote it. A directory with any other text is
-// rejected. A missing file means this format.
-const formatText = "oncelog partition log 1\n"
 
 // Open opens or creates the partition log in dir. It checks the entries of the segments that are not known to be
 // flushed, usually only the active one, and truncates the log at the first entry that is missing or damaged; see
@@ -63,9 +58,6 @@ func (l *Log) recover(rewrite bool) error {
 		r := recovery{log: l, fresh: true, view: view{boundary: &Boundary{}}, stateLoaded: true, state: state{producers: newProducers()}}
 		return r.run(nil)
 	}
-	if err := l.checkFormat(); err != nil {
-		return err
-	}
 	m, err := l.readMeta()
 	if err != nil {
 		return err
@@ -109,25 +101,6 @@ func (l *Log) makeDirectory() (fresh bool, err error) {
 		err = l.fs.MkdirAll(l.dir, dirPerm)
 	}
 	return err == nil, err
-}
-
-// checkFormat returns ErrNewerFormat if the format file names another format. A missing or truncated file is accepted,
-// because older releases did not sync it.
-func (l *Log) checkFormat() error {
-	name := filepath.Join(l.dir, formatFile)
-	b, _, err := readFile(l.fs, name)
-	switch {
-	case err != nil:
-		return err
-	case strings.HasPrefix(formatText, strings.TrimRight(string(b), "\x00")):
-		return nil
-	}
-	return fmt.Errorf("format %q, this program supports %q: %w", firstLine(b), firstLine([]byte(formatText)), ErrNewerFormat)
-}
-
-func firstLine(b []byte) string {
-	line, _, _ := strings.Cut(string(b[:min(len(b), 80)]), "\n")
-	return line
 }
 
 // readMeta reads the meta file, which records where the log begins and its compacted segments, and completes a snapshot

@@ -175,7 +175,7 @@ func (l *Log) finishInstall(m meta) (meta, error) {
 	for _, entry := range entries {
 		name := entry.Name()
 		kept := len(m.clean) > 0 && (name == installDir || name == cleanName(m.generation))
-		if name == formatFile || name == metaFile || kept {
+		if name == metaFile || kept {
 			continue
 		}
 		if err := l.fs.RemoveAll(filepath.Join(l.dir, name)); err != nil {

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// repairStart repairs a log whose start lies above its end. Earlier releases synced the log start without the batches
-// below it, so a power failure could leave this state.
+// repairStart repairs a log whose start lies above its end. A power failure leaves such a log if
+// the log start was synced without the batches below it.
 //
 // If the newest configuration equals onlyMember, this replica is the only member of its group, and restarts with an
 // empty log at the log start, as in Kafka (LogLoader.deleteSegmentsIfLogStartGreaterThanLogEnd). Any other replica must

@@ -11,7 +11,7 @@ import (
 
 const lostStart = 9
 
-// endsBelowItsStart returns a disk as earlier releases left it after DeleteRecords and a power failure: the log start
+// endsBelowItsStart returns a disk that has kept a DeleteRecords and lost batches below it: the log start
 // is lostStart, and only the first kept records exist. It also returns the entries of the complete log.
 func endsBelowItsStart(t *testing.T, kept int64) (*vfs.Mem, []Entry) {
 	t.Helper()

@@ -82,9 +82,9 @@ func FuzzMembers(f *testing.F) {
 	})
 }
 
-// A partition whose log an older release created, with the members in Raft's own encoding, opens with the same voters
-// and accepts appends.
-func TestGroupOfAnOlderProgramOpens(t *testing.T) {
+// A partition whose log has the members in Raft's own encoding opens with the same voters and
+// accepts appends.
+func TestGroupWithMembersInRaftsEncodingOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
 		id := PartitionID{TopicID: [16]byte{7}}

@@ -13,7 +13,8 @@ type DiskOrigin struct {
 	// Offset is the offset of the cluster's metadata at which the disk first caught up, or -1 if it has not yet. The disk
 	// has every vote of this node in the partitions that were created from this offset on.
 	Offset int64
-	// Upgraded means that the disk was in use before a release recorded its origin, so it may be much older than Offset.
+	// Upgraded means that the disk was first used without an origin in its header, so it may be much
+	// older than Offset.
 	Upgraded bool
 }
 

@@ -8,7 +8,7 @@ import (
 
 func TestDecodeOrigin(t *testing.T) {
 	if got := decodeOrigin(make([]byte, originSize), 0); got != (DiskOrigin{Offset: -1, Upgraded: true}) {
-		t.Errorf("the header of an earlier release has the origin %+v", got)
+		t.Errorf("a header of zeros has the origin %+v", got)
 	}
 	for _, o := range []DiskOrigin{{}, {Offset: 7}, {Offset: 7, Upgraded: true}} {
 		if got := decodeOrigin(o.encode(0), 0); got != o {

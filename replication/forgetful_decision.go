@@ -95,7 +95,7 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	case intact > len(voters)/2 && len(d.missing) == 0 && (halfRemoved || !led && !best.copying && !intactCanElect(all)):
 		d.quorum = allVoters // the intact voters have all committed entries, but missed a change of voters and need this vote
 	case halfRemoved && intact <= len(voters)/2: // it may be the only one with a committed entry
-	case intact > len(voters)/2 || led && leader.short: // a leader of an earlier release does not name the voters
+	case intact > len(voters)/2:
 		d.quorum = intactMajority
 	case 2*intact == len(voters) && led && leader.settled && slices.Contains(voters, self):
 		d.quorum = intactMajority // half could miss a majority of the next or the previous voters, but this leader rules those out
@@ -157,7 +157,7 @@ func intactCanElect(all map[int32]replicaStatus) bool {
 				votes++
 			}
 		}
-		if !candidate.forgetful && (candidate.short || slices.Contains(candidate.voters, node) && votes > len(candidate.voters)/2) {
+		if !candidate.forgetful && slices.Contains(candidate.voters, node) && votes > len(candidate.voters)/2 {
 			return true
 		}
 	}
@@ -165,8 +165,7 @@ func intactCanElect(all map[int32]replicaStatus) bool {
 }
 
 // newestVoters returns the voters according to the most complete log in all, because a replica that may have lost
-// entries cannot rely on its own list. Earlier releases do not report their voters; if no replica does, it returns
-// replicas.
+// entries cannot rely on its own list. If no log names any voters, it returns replicas.
 func newestVoters(all map[int32]replicaStatus, replicas []int32) []int32 {
 	newest := replicaStatus{voters: replicas}
 	for _, node := range slices.Sorted(maps.Keys(all)) {

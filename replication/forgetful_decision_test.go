@@ -1,8 +1,10 @@
 package replication
 
 import (
+	"encoding/hex"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,7 +27,6 @@ func TestDecideReadmission(t *testing.T) {
 	}
 	offline := with(intact(4, 9, three...), func(w *replicaStatus) { w.offline = true })
 	halfCopied := with(forgetful(intact(4, 9, 2)), func(w *replicaStatus) { w.copying = true })
-	earlier := with(leads(2, intact(4, 9)), func(w *replicaStatus) { w.short = true })
 	empty := with(forgetful(intact(1, 1, three...)), func(w *replicaStatus) { w.beganEmpty = true })
 	settled := with(leads(2, intact(4, 9, 1, 2)), func(w *replicaStatus) { w.settled = true })
 	for _, c := range []struct {
@@ -65,7 +66,6 @@ func TestDecideReadmission(t *testing.T) {
 		{"empty founders of a cluster", nil, replies{2: empty}, emptyMajority, 1, 0},
 		{"one empty founder", nil, nil, noQuorum, 1, 0},
 		{"a founder with entries", nil, replies{2: intact(4, 9, three...)}, noQuorum, 4, 0},
-		{"a leader of an earlier release", three, replies{2: earlier}, intactMajority, 4, 9},
 	} {
 		q := &groupStatus{own: empty, replies: c.replies}
 		if d := q.decideReadmission(1, c.replicas); d.quorum != c.quorum || d.term != c.term || d.end != c.end {
@@ -121,36 +121,39 @@ func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
 	}
 }
 
-// A query for the status of replicas and its response survive encoding, also in the short form of an earlier release. A
-// truncated or overlong response is rejected.
+// A query for the status of replicas and its response survive encoding, with the bytes that
+// brokers exchange in a rolling upgrade. A truncated or overlong response is rejected.
 func TestReplicaStatusEncoding(t *testing.T) {
-	query := statusQuery{long: true, waiting: 1, groups: []PartitionID{{TopicID: [16]byte{1}}, {Partition: 7}}}
-	for _, q := range []statusQuery{query, {groups: query.groups}} {
-		if got, err := decodeStatusQuery(q.encode(nil)); err != nil || !reflect.DeepEqual(got, q) {
-			t.Errorf("%+v came as %+v, %v", q, got, err)
-		}
+	query := statusQuery{waiting: 1, groups: []PartitionID{{TopicID: [16]byte{1}}, {Partition: 7}}}
+	if got, err := decodeStatusQuery(query.encode(nil)); err != nil || !reflect.DeepEqual(got, query) {
+		t.Errorf("%+v came as %+v, %v", query, got, err)
+	}
+	if got, want := hex.EncodeToString(query.encode(nil)[:groupIDSize]), strings.Repeat("ff", 16)+"00000001"; got != want {
+		t.Errorf("the query begins with %s, want %s", got, want)
+	}
+	if _, err := decodeStatusQuery(query.encode(nil)[groupIDSize:]); err == nil {
+		t.Error("a query without its mark is accepted")
 	}
 	full := replicaStatus{
 		open: true, canVote: true, ready: true, forgetful: true, offline: true, copying: true, stranger: true,
 		beganEmpty: true, settled: true, busy: true, campaigning: true,
 		leader: 3, epoch: 7, lastTerm: 6, lastIndex: 1 << 50, term: 8, generation: 2, voters: []int32{3, 1},
 	}
-	long := encodeStatuses([]replicaStatus{notOpen, full}, true)
-	if got, err := decodeStatuses(long, 2); err != nil || !reflect.DeepEqual(got, []replicaStatus{notOpen, full}) {
-		t.Errorf("the long form came as %+v, %v", got, err)
+	response := encodeStatuses([]replicaStatus{notOpen, full})
+	if got, err := decodeStatuses(response, 2); err != nil || !reflect.DeepEqual(got, []replicaStatus{notOpen, full}) {
+		t.Errorf("the response came as %+v, %v", got, err)
 	}
-	short := encodeStatuses([]replicaStatus{notOpen, full}, false) // an earlier release also responds for longFormID
-	want := replicaStatus{open: true, canVote: true, ready: true, forgetful: true, short: true, leader: 3, epoch: 7, term: 7}
-	want.lastTerm, want.lastIndex = full.lastTerm, full.lastIndex
-	if got, err := decodeStatuses(short, 1); err != nil || len(short) != 2*shortStatusSize || !reflect.DeepEqual(got[0], want) {
-		t.Errorf("the short form came as %+v in %d bytes, %v", got, len(short), err)
+	const want = "80" + "0f" + "00000003" + "00000007" + "0000000000000006" + "0004000000000000" +
+		"7f" + "0000000000000008" + "00000002" + "0002" + "00000003" + "00000001"
+	if got := hex.EncodeToString(encodeStatuses([]replicaStatus{full})); got != want {
+		t.Errorf("the response is %s, want %s", got, want)
 	}
-	for n := range len(long) {
-		if _, err := decodeStatuses(long[:n], 2); err == nil {
-			t.Errorf("%d of %d bytes are accepted", n, len(long))
+	for n := range len(response) {
+		if _, err := decodeStatuses(response[:n], 2); err == nil {
+			t.Errorf("%d of %d bytes are accepted", n, len(response))
 		}
 	}
-	if _, err := decodeStatuses(append(slices.Clone(long), 0), 2); err == nil {
+	if _, err := decodeStatuses(append(slices.Clone(response), 0), 2); err == nil {
 		t.Error("a byte too many is accepted")
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // A partition's only replica whose log ends below its saved log start opens, and stores the next record at the log
-// start. Earlier releases could keep the log start through a power failure, and lose the batches below it.
+// start. A power failure leaves such a log if the log start was synced without the batches below it.
 func TestOnlyReplicaThatEndsBelowItsStartContinuesThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {

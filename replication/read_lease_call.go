@@ -9,7 +9,7 @@ import (
 )
 
 // Sizes and timeout of the call with which followers renew their read leases; docs/internals/format/peer.md describes its
-// encoding. An earlier release responds with an error, so its followers get no lease.
+// encoding.
 
 const (
 	leaseRequestSize  = groupIDSize + 4 // for each group: its id and generation

@@ -21,8 +21,6 @@ type replicaStatus struct {
 	lastTerm  uint64 // of its last entry
 	lastIndex uint64 // of its last entry
 
-	// Earlier releases respond in a short form, which lacks the fields below.
-	short       bool
 	offline     bool    // its disk has failed
 	copying     bool    // its log began empty and has not caught up, so its voters may be outdated
 	beganEmpty  bool    // its log began empty and has not caught up, so it may lack a change of members that it once stored
@@ -30,7 +28,7 @@ type replicaStatus struct {
 	stranger    bool    // its log does not list the requesting node as a member
 	busy        bool    // Raft has requests that it has not finished, such as a vote that it is storing
 	campaigning bool    // it is collecting votes, and can win
-	term        uint64  // Raft's current term; in the short form, the highest one that the other fields show
+	term        uint64  // Raft's current term
 	generation  uint32  // see Recovery
 	voters      []int32 // according to its log
 }
@@ -113,7 +111,7 @@ func (n *Node) queryVoters(ctx context.Context, groups []*Partition) []*groupSta
 // as not open, because it is not part of this group. A claim to lead in a term older than this replica's last entry is
 // dropped: that leader has been replaced, although the voters that it knows may never inform it.
 func (q *groupStatus) addReply(node int32, w replicaStatus) {
-	if w.open && !w.short && w.generation != q.own.generation {
+	if w.open && w.generation != q.own.generation {
 		w = notOpen
 	}
 	if w.leader == node && w.term < q.own.lastTerm {
@@ -132,7 +130,7 @@ func (n *Node) queryReplicaStatus(ctx context.Context, node int32, groups []*gro
 	if peer == nil {
 		return nil, errNoLink
 	}
-	query := statusQuery{long: true}
+	var query statusQuery
 	for i, q := range groups {
 		if q.waiting {
 			groups[i], groups[query.waiting] = groups[query.waiting], q
@@ -168,15 +166,13 @@ func (n *Node) handleStatusQuery(from int32, body []byte) ([]byte, error) {
 			continue
 		}
 		w := p.statusFor(from, i < query.waiting)
-		if query.long || !w.stranger || w.leader < 0 { // an earlier release would mistake the leader for its own
-			statuses[i] = w
-		}
+		statuses[i] = w
 		leaderless = leaderless || w.leader < 0 && !w.stranger
 	}
 	if leaderless {
 		n.detector.wake()
 	}
-	return encodeStatuses(statuses, query.long), nil
+	return encodeStatuses(statuses), nil
 }
 
 // statusFor returns this replica's status for a query from the node from. It also acts on the query: from is no longer

@@ -10,20 +10,19 @@ import (
 
 // Sizes and limits of the status call between nodes. docs/internals/format/peer.md describes its encoding.
 //
-// A query names each group by its topic id and partition. To request the long form of the
-// response, it begins with a group that does not exist, longFormID. An earlier release
-// responds that this group is not open, and uses the short form for the others.
+// A query names each group by its topic id and partition. It begins with a head of the same size:
+// statusQueryMark, and the number of waiting groups.
 
 const (
-	groupIDSize     = 16 + 4
-	shortStatusSize = 1 + 4 + 4 + 8 + 8
+	groupIDSize   = 16 + 4
+	minStatusSize = 1 + 4 + 4 + 8 + 8 + 1 + 8 + 4 + 2 // without the voters
 
 	maxStatusGroups = 100_000 // in a query that a node accepts
-	maxQueryGroups  = 20_000  // in a query that this node sends, so that the long response fits in a frame
+	maxQueryGroups  = 20_000  // in a query that this node sends, so that the response fits in a frame
 )
 
-// longFormID cannot be a topic's id, because its version and variant are not those of a valid UUID.
-var longFormID = [16]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
+// statusQueryMark begins a query.
+var statusQueryMark = [16]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
 
 // The flags of a status.
 const (
@@ -33,7 +32,7 @@ const (
 	statusForgetful
 )
 
-// The additional flags of the long form.
+// The flags in the second flag byte of a status.
 const (
 	statusOffline = 1 << iota
 	statusCopying
@@ -44,20 +43,17 @@ const (
 	statusCampaigning
 )
 
-// statusLongForm is the byte that begins a long response. The flags that begin a short one never have this value.
-const statusLongForm = 1 << 7
+// statusResponseMark is the byte that begins a response.
+const statusResponseMark = 1 << 7
 
 // A statusQuery is a request for the status of a node's replicas.
 type statusQuery struct {
-	long    bool
 	waiting int // number of leading groups whose replica on the requesting node rejects appends
 	groups  []PartitionID
 }
 
 func (q statusQuery) encode(b []byte) []byte {
-	if q.long {
-		b = binary.BigEndian.AppendUint32(append(b, longFormID[:]...), uint32(q.waiting))
-	}
+	b = binary.BigEndian.AppendUint32(append(b, statusQueryMark[:]...), uint32(q.waiting))
 	for _, id := range q.groups {
 		b = binary.BigEndian.AppendUint32(append(b, id.TopicID[:]...), uint32(id.Partition))
 	}
@@ -71,10 +67,10 @@ func decodeStatusQuery(b []byte) (q statusQuery, err error) {
 	for ; len(b) > 0; b = b[groupIDSize:] {
 		q.groups = append(q.groups, PartitionID{TopicID: [16]byte(b), Partition: int32(binary.BigEndian.Uint32(b[16:]))})
 	}
-	if len(q.groups) > 0 && q.groups[0].TopicID == longFormID {
-		return statusQuery{long: true, waiting: int(q.groups[0].Partition), groups: q.groups[1:]}, nil
+	if len(q.groups) == 0 || q.groups[0].TopicID != statusQueryMark {
+		return statusQuery{}, errors.New("status query does not begin with its mark")
 	}
-	return q, nil
+	return statusQuery{waiting: int(q.groups[0].Partition), groups: q.groups[1:]}, nil
 }
 
 func flagIf(set bool, flag byte) byte {
@@ -84,21 +80,15 @@ func flagIf(set bool, flag byte) byte {
 	return 0
 }
 
-// encodeStatuses encodes the response to a status query, in the long form or in the short form of earlier releases.
-func encodeStatuses(statuses []replicaStatus, long bool) []byte {
+// encodeStatuses encodes the response to a status query.
+func encodeStatuses(statuses []replicaStatus) []byte {
 	be := binary.BigEndian
-	b := make([]byte, 0, len(statuses)*shortStatusSize)
-	if long {
-		b = append(b, statusLongForm)
-	}
+	b := append(make([]byte, 0, 1+len(statuses)*minStatusSize), statusResponseMark)
 	for _, w := range statuses {
 		flags := flagIf(w.open, statusOpen) | flagIf(w.ready, statusReady) | flagIf(w.canVote, statusCanVote) |
 			flagIf(w.forgetful, statusForgetful)
 		b = be.AppendUint32(be.AppendUint32(append(b, flags), uint32(w.leader)), uint32(w.epoch))
 		b = be.AppendUint64(be.AppendUint64(b, w.lastTerm), w.lastIndex)
-		if !long {
-			continue
-		}
 		b = append(b, flagIf(w.offline, statusOffline)|flagIf(w.copying, statusCopying)|flagIf(w.stranger, statusStranger)|
 			flagIf(w.beganEmpty, statusBeganEmpty)|flagIf(w.settled, statusSettled)|
 			flagIf(w.busy, statusBusy)|flagIf(w.campaigning, statusCampaigning))
@@ -113,17 +103,15 @@ func encodeStatuses(statuses []replicaStatus, long bool) []byte {
 
 var errStatusLength = errors.New("the response to a status query has a wrong length")
 
-// decodeStatuses decodes the response to a query for the status of count replicas. It accepts the long form, which the
-// query requested, and the short form of earlier releases.
+// decodeStatuses decodes the response to a query for the status of count replicas.
 func decodeStatuses(b []byte, count int) ([]replicaStatus, error) {
 	r := kbin.Reader{Src: b}
-	long := byte(r.Int8()) == statusLongForm
-	if !long {
-		r.Span(shortStatusSize - 1) // skip the rest of the status of longFormID
+	if byte(r.Int8()) != statusResponseMark {
+		return nil, errors.New("the response to a status query does not begin with its mark")
 	}
 	statuses := make([]replicaStatus, count)
 	for i := range statuses {
-		statuses[i] = decodeStatus(&r, long)
+		statuses[i] = decodeStatus(&r)
 	}
 	if !r.Ok() || len(r.Src) > 0 {
 		return nil, errStatusLength
@@ -131,23 +119,17 @@ func decodeStatuses(b []byte, count int) ([]replicaStatus, error) {
 	return statuses, nil
 }
 
-func decodeStatus(r *kbin.Reader, long bool) replicaStatus {
+func decodeStatus(r *kbin.Reader) replicaStatus {
 	flags := byte(r.Int8())
 	w := replicaStatus{
 		open:      flags&statusOpen != 0,
 		ready:     flags&statusReady != 0,
 		canVote:   flags&statusCanVote != 0,
 		forgetful: flags&statusForgetful != 0,
-		short:     !long,
 		leader:    r.Int32(),
 		epoch:     r.Int32(),
 		lastTerm:  uint64(r.Int64()),
 		lastIndex: uint64(r.Int64()),
-	}
-	if !long {
-		w.term = max(uint64(max(w.epoch, 0)), w.lastTerm)
-		w.forgetful = w.forgetful || !w.canVote
-		return w
 	}
 	flags = byte(r.Int8())
 	w.offline = flags&statusOffline != 0

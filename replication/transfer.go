@@ -106,10 +106,7 @@ func (p *Partition) checkElection(ctx context.Context, to int32) error {
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return timedOut(err)
 	}
-	switch w := statuses[0]; {
-	case w.short: // an earlier release does not report its campaign
-		return timedOut(context.DeadlineExceeded)
-	case w.offline || !w.busy && !w.campaigning && w.leader != to:
+	if w := statuses[0]; w.offline || !w.busy && !w.campaigning && w.leader != to {
 		return errors.New("its election has failed")
 	}
 	return nil

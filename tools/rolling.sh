@@ -1,15 +1,13 @@
 #!/bin/bash
 # rolling.sh OLD: three brokers of an earlier release's program OLD are replaced by today's one after another, and back, while clients work; all that those were told is judged.
+# The oldest release that supports this is 616dea48.
 # Environment: PORT (27090); the six ports above it must be free. SECURITY (PLAINTEXT), SSL or SASL_SSL: how brokers connect to each other.
 # SECURITY is that of the controller listener, and BETWEEN (PLAINTEXT) that of inter.broker.listener.name. CLIENT_AUTH (none): the controller listener's
-# ssl.client.auth. ONLY_UP=1: the brokers do not go back, as they cannot if the listeners have different passwords (docs/reference/upgrades.md).
-# UNPERMITTED=1: the brokers are no super users, which only releases up to 2a4c054 allow. Needs bin/oncelog (make build), and openssl for SSL.
+# ssl.client.auth. Needs bin/oncelog (make build), and openssl for SSL.
 set -euo pipefail
 old=$(realpath "${1:?name the program of an earlier release: make rolling OLD=/path/to/oncelog}"); cd "$(dirname "$0")/.."
 new=$PWD/bin/oncelog port=${PORT:-27090} scratch=$(mktemp -d); pids=()
 trap 'test ${#pids[@]} = 0 || kill "${pids[@]}" 2>/dev/null; wait; rm -rf "$scratch"' EXIT
-brokers=';User:broker;User:CN=broker1;User:CN=broker2;User:CN=broker3'
-if [[ -n ${UNPERMITTED:-} ]]; then brokers=; fi
 at() { echo "127.0.0.1:$((port + $1))"; }
 
 # The properties of a broker, NODE, beside those that it gets as arguments.
@@ -20,7 +18,7 @@ inter.broker.listener.name=BETWEEN
 listener.name.controller.ssl.client.auth=${CLIENT_AUTH:-none}
 listener.name.between.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="other";
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users=User:ANONYMOUS$brokers
+super.users=User:ANONYMOUS;User:broker;User:CN=broker1;User:CN=broker2;User:CN=broker3
 sasl.mechanism.inter.broker.protocol=PLAIN
 listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="secret";
 ssl.keystore.type=PEM
@@ -56,9 +54,7 @@ serves() { # NODE: waits for the line that it prints then
 for node in 1 2 3; do start $node "$old"; done
 for node in 1 2 3; do serves $node; done
 "$new" verify run -b "$(at 1),$(at 2),$(at 3)" --duration 50s & pids[0]=$!
-programs=("$new" "$old")
-if [[ -n ${ONLY_UP:-} ]]; then programs=("$new"); fi
-for program in "${programs[@]}"; do
+for program in "$new" "$old"; do
   for node in 1 2 3; do
     sleep 5 # of load on this mix of programs
     kill "${pids[$node]}"; wait "${pids[$node]}"

@@ -81,6 +81,12 @@ func newGuardedCluster(t *testing.T) *guardedCluster {
 
 const superNodes = "User:admin;User:CN=broker1;User:CN=broker2;User:CN=broker3"
 
+// An emptyBroker introduces itself as a broker without metadata, and accepts all others.
+type emptyBroker struct{}
+
+func (emptyBroker) Introduce(context.Context, int32) ([]byte, error)    { return []byte("{}"), nil }
+func (emptyBroker) Check(context.Context, transport.Introduction) error { return nil }
+
 // connect opens an inter-broker transport that poses as the broker with node id as, of the cluster with id cluster, and
 // dials with the given TLS configuration.
 func (g *guardedCluster) connect(t *testing.T, as int32, cluster string, config *tls.Config) *transport.Mesh {
@@ -93,7 +99,7 @@ func (g *guardedCluster) connect(t *testing.T, as int32, cluster string, config 
 func (g *guardedCluster) connectWith(t *testing.T, as int32, cluster string, config *tls.Config, secret []byte) *transport.Mesh {
 	t.Helper()
 	mesh, err := transport.Open(transport.Config{
-		NodeID: as, ClusterID: cluster, Address: "127.0.0.1:1", Secret: secret,
+		NodeID: as, ClusterID: cluster, Address: "127.0.0.1:1", Secret: secret, Introducer: emptyBroker{},
 		Receive: func(int32, transport.Group, any) transport.Wait { return nil },
 		Call:    func(context.Context, int32, []byte) ([]byte, error) { return nil, nil },
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
@@ -211,48 +217,53 @@ func TestNewClusterNeedsThePermission(t *testing.T) {
 	}
 }
 
-// In a cluster created by an earlier release, brokers that lack the ClusterAction permission are admitted with a
-// warning, while other peers are rejected. Once all brokers have the permission, each records that it is required.
-func TestClusterFromAnEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGuardedCluster(t)
-		for i, disk := range g.disks {
-			if err := disk.MkdirAll("data", 0o700); err != nil {
-				t.Fatal(err)
-			}
-			f, err := disk.OpenFile("data/oncelog.json", os.O_RDWR|os.O_CREATE, 0o600)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if _, err := f.WriteAt(fmt.Appendf(nil, `{"version":2,"node.id":%d,"cluster.id":"guarded"}`, i+1), 0); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := g.start(t.Context(), "User:admin", nil); err != nil {
+// withoutRequirements gives each broker an oncelog.json that lacks the fields about requirements.
+func (g *guardedCluster) withoutRequirements(t *testing.T) {
+	t.Helper()
+	for i, disk := range g.disks {
+		if err := disk.MkdirAll("data", 0o700); err != nil {
 			t.Fatal(err)
 		}
-		defer g.stop()
-		if lines := g.log.take(); !strings.Contains(lines, "not in super.users") || !strings.Contains(lines, `User:CN=broker2`) {
-			t.Errorf("the log has %q", lines)
-		}
-		g.refuses(t)
-		g.stop()
-		if err := g.start(t.Context(), superNodes, nil); err != nil {
+		f, err := disk.OpenFile("data/oncelog.json", os.O_RDWR|os.O_CREATE, 0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute)
-		if lines := g.log.take(); strings.Contains(lines, "not in super.users") {
-			t.Errorf("all brokers are in super.users, and the log has %q", lines)
+		if _, err := f.WriteAt(fmt.Appendf(nil, `{"version":2,"node.id":%d,"cluster.id":"guarded"}`, i+1), 0); err != nil {
+			t.Fatal(err)
 		}
-		for i, disk := range g.disks {
-			f, err := disk.OpenFile("data/oncelog.json", os.O_RDONLY, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
-			text := make([]byte, 1000)
-			if n, _ := f.ReadAt(text, 0); !strings.Contains(string(text[:n]), `"permission.required":true`) {
-				t.Errorf("all brokers are in super.users, and broker %d requires no permission: %s", i+1, text[:n])
-			}
-		}
-	})
+	}
+}
+
+// All requirements between brokers apply although oncelog.json does not state them. The error names
+// the setting to correct, and the cluster starts once it is corrected.
+func TestRequirementsApplyToEveryDirectory(t *testing.T) {
+	certificateToo := map[string]string{
+		"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SASL_SSL,CONTROLLER:SSL", "inter.broker.listener.name": "CL",
+		"sasl.mechanism.inter.broker.protocol": "PLAIN", "listener.name.cl.plain.sasl.jaas.config": nodeLogin,
+	}
+	for name, c := range map[string]struct {
+		settings, mistake map[string]string
+		super, names      string
+	}{
+		"permission":        {nil, nil, "User:admin", "super.users"},
+		"second permission": {certificateToo, nil, "User:node", "super.users"},
+		"second password":   {passwordAndTLS, map[string]string{controllerLogin: ""}, "", controllerLogin},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := newGuardedCluster(t)
+				g.withoutRequirements(t)
+				defer g.stop()
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				if err := g.start(ctx, c.super, merge(c.settings, c.mistake)); err == nil || !strings.Contains(err.Error(), c.names) {
+					t.Errorf("got %v, want an error that names %s", err, c.names)
+				}
+				g.stop()
+				if err := g.start(t.Context(), "User:node;"+superNodes, c.settings); err != nil {
+					t.Errorf("after the correction: %v", err)
+				}
+			})
+		})
+	}
 }

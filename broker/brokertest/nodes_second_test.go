@@ -5,7 +5,6 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -27,25 +26,6 @@ var passwordAndTLS = map[string]string{
 	"sasl.mechanism.controller.protocol": "PLAIN", controllerLogin: nodeLogin, "authorizer.class.name": "",
 }
 
-// asOf4ee7413 writes to each broker's disk the oncelog.json that the earlier release 4ee7413 left, so that the brokers
-// start as an upgraded cluster.
-func (g *guardedCluster) asOf4ee7413(t *testing.T) {
-	t.Helper()
-	for i, disk := range g.disks {
-		if err := disk.MkdirAll("data", 0o700); err != nil {
-			t.Fatal(err)
-		}
-		f, err := disk.OpenFile("data/oncelog.json", os.O_RDWR|os.O_CREATE, 0o600)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text := fmt.Appendf(nil, `{"version":2,"node.id":%d,"cluster.id":"guarded","permission.required":true}`, i+1)
-		if _, err := f.WriteAt(text, 0); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // restart stops broker node if it runs, and starts it on the same disk with the additional settings in more.
 func (g *guardedCluster) restart(t *testing.T, node int, more map[string]string) (err error) {
 	t.Helper()
@@ -64,42 +44,27 @@ func (g *guardedCluster) restart(t *testing.T, node int, more map[string]string)
 	return err
 }
 
-// In a cluster upgraded from release 4ee7413, brokers can add the controller listener's password to the inter-broker
-// listener's TLS in a rolling restart. A peer that is not a broker is rejected without the password, and once all
-// brokers have it, none starts without it.
-func TestUpgradedClusterRequiresBothListenersWhenAllBrokersMeetThem(t *testing.T) {
+// If the controller listener has a password and the inter-broker listener has TLS, a peer without
+// the password is rejected, and no broker starts without it.
+func TestClusterRequiresBothListeners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
-		g.asOf4ee7413(t)
-		earlier := merge(passwordAndTLS, map[string]string{controllerLogin: ""})
-		if err := g.start(t.Context(), "", earlier); err != nil {
+		g.withoutRequirements(t)
+		if err := g.start(t.Context(), "", passwordAndTLS); err != nil {
 			t.Fatal(err)
 		}
 		defer g.stop()
-		if lines := g.log.take(); !strings.Contains(lines, "do not apply between brokers") {
-			t.Errorf("the log has %q", lines)
-		}
-		for node := 1; node <= 3; node++ {
-			if err := g.restart(t, node, passwordAndTLS); err != nil {
-				t.Fatalf("broker %d: %v", node, err)
-			}
-			time.Sleep(10 * time.Second)
-			if lines := g.log.take(); node < 3 && !strings.Contains(lines, "meets the requirements of only one") {
-				t.Errorf("after broker %d, the log has %q", node, lines)
-			}
-			for _, name := range []string{"", "alice"} {
-				for _, as := range []int32{3, 9} {
-					err := g.visit(t, as, "guarded", g.ca.client(pkix.Name{CommonName: name}))
-					if err == nil || !strings.Contains(err.Error(), "password") {
-						t.Errorf("after broker %d, the certificate %q as node %d: %v", node, name, as, err)
-					}
+		for _, name := range []string{"", "alice"} {
+			for _, as := range []int32{3, 9} {
+				err := g.visit(t, as, "guarded", g.ca.client(pkix.Name{CommonName: name}))
+				if err == nil || !strings.Contains(err.Error(), controllerLogin) {
+					t.Errorf("the certificate %q as node %d: %v", name, as, err)
 				}
 			}
 		}
-		for node := 1; node <= 3; node++ { // each has stored the requirement
-			if err := g.restart(t, node, earlier); !errors.Is(err, broker.ErrConfig) || !strings.Contains(err.Error(), controllerLogin) {
-				t.Errorf("broker %d without the password: %v", node, err)
-			}
+		err := g.restart(t, 3, merge(passwordAndTLS, map[string]string{controllerLogin: ""}))
+		if !errors.Is(err, broker.ErrConfig) || !strings.Contains(err.Error(), controllerLogin) {
+			t.Errorf("a broker without the password: %v", err)
 		}
 	})
 }
@@ -180,30 +145,6 @@ func ownLogin(node int) map[string]string {
 		`org.apache.kafka.common.security.plain.PlainLoginModule required username="k%d" password="p%[1]d";`, node)})
 }
 
-func TestUpgradedClusterRunsWithDifferentLoginsOnTheSecondListener(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGuardedCluster(t)
-		g.asOf4ee7413(t)
-		if err := g.start(t.Context(), "", merge(passwordAndTLS, map[string]string{controllerLogin: ""})); err != nil {
-			t.Fatal(err)
-		}
-		defer g.stop()
-		for _, node := range []int{1, 2, 3, 1} {
-			g.log.take()
-			if err := g.restart(t, node, ownLogin(node)); err != nil {
-				t.Fatalf("broker %d: %v", node, err)
-			}
-			time.Sleep(10 * time.Second)
-			if lines := g.log.take(); !strings.Contains(lines, "only one of the two listeners") || !strings.Contains(lines, controllerLogin) {
-				t.Errorf("after broker %d, the log has %q", node, lines)
-			}
-		}
-		if err := g.visit(t, 9, "guarded", g.ca.client(pkix.Name{CommonName: "alice"})); err == nil {
-			t.Error("a client's certificate is admitted")
-		}
-	})
-}
-
 func TestNewClusterNamesTheLoginThatDiffers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -218,52 +159,28 @@ func TestNewClusterNamesTheLoginThatDiffers(t *testing.T) {
 	})
 }
 
-// In an upgraded cluster whose brokers' certificates are authorized only by allow.everyone.if.no.acl.found, a peer with
-// the inter-broker password still needs a certificate. Once that setting is off and the brokers are super users, an
-// unauthorized certificate is rejected too.
-func TestUpgradedClusterRequiresCertificatesOfBrokersThatAreNoSuperUsers(t *testing.T) {
+// A peer with the inter-broker password also needs a certificate for the controller listener, and
+// that certificate needs the permission.
+func TestPasswordAloneIsNotEnoughWhereCertificatesAreRequired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
-		g.asOf4ee7413(t)
+		g.withoutRequirements(t)
 		settings := map[string]string{
 			"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SASL_SSL,CONTROLLER:SSL", "inter.broker.listener.name": "CL",
 			"sasl.mechanism.inter.broker.protocol": "PLAIN", "listener.name.cl.plain.sasl.jaas.config": nodeLogin,
-			"listener.name.controller.ssl.client.auth": "required", "allow.everyone.if.no.acl.found": "true",
+			"listener.name.controller.ssl.client.auth": "required",
 		}
-		admits := func(name string) bool {
-			mesh := g.connectWith(t, 9, "guarded", g.ca.client(pkix.Name{CommonName: name}), []byte("node\x00node-secret"))
-			defer mesh.Close()
-			_, err := mesh.CallAddress(t.Context(), "127.0.0.1:9190", []byte{1, 7, '{', '}'})
-			return err == nil
-		}
-		for _, start := range []struct {
-			super string
-			warns bool
-		}{
-			{"User:node", true},
-			{"User:node", true}, // all brokers start without the ACLs, and the certificate is already required
-			{"User:node;" + superNodes, false},
-		} {
-			g.log.take()
-			if err := g.start(t.Context(), start.super, settings); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(10 * time.Second)
-			if lines := g.log.take(); strings.Contains(lines, "User:CN=broker2 may not connect") != start.warns {
-				t.Errorf("with %s, the log has %q", start.super, lines)
-			}
-			if without, with := admits(""), admits("alice"); without || !with {
-				t.Errorf("with %s, the password is admitted without a certificate: %t, with one: %t", start.super, without, with)
-			}
-			g.stop()
-		}
-		settings["allow.everyone.if.no.acl.found"] = "false"
 		if err := g.start(t.Context(), "User:node;"+superNodes, settings); err != nil {
 			t.Fatal(err)
 		}
 		defer g.stop()
-		if admits("alice") {
-			t.Error("a certificate without the permission is admitted after all brokers were super users")
+		for name, names := range map[string]string{"": "ssl.keystore", "alice": "super.users", "broker2": ""} {
+			mesh := g.connectWith(t, 9, "guarded", g.ca.client(pkix.Name{CommonName: name}), []byte("node\x00node-secret"))
+			defer mesh.Close()
+			_, err := mesh.CallAddress(t.Context(), "127.0.0.1:9190", []byte{1, 7, '{', '}'})
+			if (err == nil) != (names == "") || err != nil && !strings.Contains(err.Error(), names) {
+				t.Errorf("the certificate %q: got %v, want %q in the error", name, err, names)
+			}
 		}
 	})
 }
@@ -273,7 +190,7 @@ func TestSingleBrokerWithoutALoginAdmitsNoOtherBroker(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGuardedCluster(t)
 			if upgraded {
-				g.asOf4ee7413(t)
+				g.withoutRequirements(t)
 			}
 			for _, login := range []string{"", "", nodeLogin} {
 				settings := merge(g.nodeSettings(1, "broker1"), passwordAndTLS, map[string]string{

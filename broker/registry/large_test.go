@@ -276,7 +276,7 @@ func TestLoadingGrowsInProportion(t *testing.T) {
 }
 
 // The registry rejects a JSON Schema with an invalid pattern or keyword type as a new one, but still serves it, finds
-// it and accepts later versions if an earlier release stored it.
+// it and accepts later versions if it is already stored.
 func TestStoredMistakesStayReadable(t *testing.T) {
 	for _, text := range []string{`{"pattern":"("}`, `{"minLength":"1"}`} {
 		w := newWorld(t)

@@ -20,8 +20,8 @@ func isDescriptor(kind schema.Kind, text string) bool {
 }
 
 // isOtherFormOf reports whether a Protobuf candidate is the same schema as a stored version although their texts
-// differ: an earlier release stored that text for the same input, or the candidate is the version's descriptor, which
-// has full names and a message for each map.
+// differ: the stored text is that of the same input without its custom options, or the candidate
+// is the version's descriptor, which has full names and a message for each map.
 func (c *candidate) isOtherFormOf(old *version, v *view) bool {
 	if c.legacyText == old.Text && !old.OptionsKept {
 		return true

@@ -106,7 +106,7 @@ func TestCustomOptionMakesNewVersion(t *testing.T) {
 	}
 }
 
-// A Protobuf version whose text was stored by release 4ee7413 or by Confluent's registry is found, with its id, when a
+// A Protobuf version whose text was stored without its options or by Confluent's registry is found, with its id, when a
 // client sends the original input or the serialized descriptor. New versions are still checked for compatibility with
 // it.
 func TestStoredProtobufVersionsAreFound(t *testing.T) {

@@ -52,7 +52,8 @@ type version struct {
 	MaxID      int                `json:"maxId,omitempty"`
 	Time       int64              `json:"ts,omitempty"` // of the record, in ms
 	Deleted    *bool              `json:"deleted,omitempty"`
-	// OptionsKept is only in records, and only for a Protobuf text that looks as if an earlier release had dropped its custom options.
+	// OptionsKept is only in records, and only for a Protobuf text that could have custom
+	// options and has none. Such a text without this field may have been stored without its options.
 	OptionsKept bool `json:"oncelogOptionsKept,omitempty"`
 
 	identity           *hash // cached by identityOf; nil until needed

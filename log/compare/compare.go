@@ -219,7 +219,7 @@ func (p *pair) rows() error {
 		}
 		p.report.Entries++
 		p.report.Bytes += int64(len(x))
-		if rowA.Kind == rowB.Kind && rowA.Inline() != rowB.Inline() { // an older release wrote one of them, in a longer encoding
+		if rowA.Kind == rowB.Kind && rowA.Inline() != rowB.Inline() { // one of them has the members in Raft's longer encoding
 			rowB.Size = rowA.Size
 			rowB.CRC = rowA.CRC
 			y = x

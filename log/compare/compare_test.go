@@ -285,8 +285,8 @@ func snapshotOf(t *testing.T, l *log.Log) []byte {
 	return s.Producers
 }
 
-// Replicas reports no difference between Raft configuration entries if only one has the longer encoding of an older
-// release. Different members in the same encoding are a difference.
+// Replicas reports no difference between Raft configuration entries if only one has Raft's longer
+// encoding. Different members in the same encoding are a difference.
 func TestMembersOfAnOlderProgramAreEqual(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -60,10 +60,7 @@ func aclKey(r acl.Rule) string { return string(mustJSON(r)) }
 //
 // Errors: NOT_CONTROLLER.
 func (m *Metadata) AddACLs(ctx context.Context, rules []acl.Rule) error {
-	out, err := m.change(ctx, change{ACLs: &aclChanges{Add: rules}})
-	if err == nil && out.ACLs == nil {
-		err = errNoACLs
-	}
+	_, err := m.change(ctx, change{ACLs: &aclChanges{Add: rules}})
 	return err
 }
 
@@ -73,14 +70,8 @@ func (m *Metadata) AddACLs(ctx context.Context, rules []acl.Rule) error {
 // Errors: NOT_CONTROLLER, POLICY_VIOLATION.
 func (m *Metadata) RemoveACLs(ctx context.Context, filters []acl.Filter) ([][]acl.Rule, error) {
 	out, err := m.change(ctx, change{ACLs: &aclChanges{Remove: filters}})
-	if err == nil && len(out.ACLs) != len(filters) {
-		err = errNoACLs
-	}
 	return out.ACLs, err
 }
-
-// errNoACLs is returned when an older controller ignores an ACL change, because it treats it as an empty change.
-var errNoACLs = kafkaError(kerr.UnsupportedVersion, "the controller runs a version without ACLs; upgrade it")
 
 // maxRepeatedACLs limits how often the filters of one request may match a rule that an earlier filter has already matched.
 const maxRepeatedACLs = 10_000

@@ -35,7 +35,8 @@ type change struct {
 	MoveClock     *clockRequest         `json:"moveClock,omitempty"`
 	Forget        []UUID                `json:"forgetTopics,omitempty"`
 
-	// ShareVersion is the newest level that the broker in Register supports.
+	// ShareVersion is the newest level that the broker in Register supports. A controller of
+	// 616dea48 requires it.
 	ShareVersion int16 `json:"shareVersion,omitempty"`
 }
 
@@ -69,7 +70,7 @@ type outcome struct {
 	Refused []refused `json:"refused,omitempty"`
 	// ACLs lists the rules that each filter removed. It is null if the change was not about ACLs.
 	ACLs [][]acl.Rule `json:"acls"`
-	// ClockMoved is true if the clock was moved.
+	// ClockMoved is true if the clock was moved. A broker of 616dea48 requires it.
 	ClockMoved bool `json:"clockMoved,omitempty"`
 
 	refused // the error that rejected the whole change
@@ -222,9 +223,6 @@ func (m *Metadata) awaitImage(ctx context.Context, offset int64) error {
 // decide validates c against the newest image, appends the resulting commands to the metadata log, and returns the
 // outcome. This node must be the leader.
 func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error) {
-	if err := m.checkBrokersSupport(ctx, c); err != nil {
-		return out, err
-	}
 	in := decisionInput{id: NewUUID(), time: time.Now().UnixMilli(), random: rand.Int(), fenced: m.fenced(c)}
 	err = m.update(ctx, func(img *Image) (commands []command, err error) {
 		switch {
@@ -266,10 +264,6 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 			commands, out.ACLs, err = decideACLs(img, *c.ACLs)
 			return commands, err
 		case c.Register != nil:
-			// a join is requested by another node
-			if err := checkRegistering(img, c.Register.ID, c.ShareVersion); err != nil && !c.Register.Joining {
-				return nil, err
-			}
 			return decideRegister(img, *c.Register)
 		case c.Unregister != nil:
 			return decideUnregister(img, c.Unregister.Broker)

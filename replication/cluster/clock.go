@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -52,14 +51,10 @@ func (i *Image) Ahead() time.Duration { return time.Duration(i.ahead) * time.Mil
 // offsets of all partitions by topic, with -1 for an unknown one. Records from these offsets on count as written after
 // the move.
 //
-// Errors: INVALID_REQUEST if the clock would be too far ahead, NOT_CONTROLLER, UNSUPPORTED_VERSION if the controller
-// runs an older release.
+// Errors: INVALID_REQUEST if the clock would be too far ahead, NOT_CONTROLLER.
 func (m *Metadata) MoveClock(ctx context.Context, by time.Duration, ends map[UUID][]int64) error {
 	ms := (by + time.Millisecond - 1).Milliseconds()
-	out, err := m.change(ctx, change{MoveClock: &clockRequest{By: ms, Ends: ends}})
-	if err == nil && !out.ClockMoved { // an older release treats it as an empty change
-		err = fmt.Errorf("metadata: node %d runs a version whose clock cannot be moved; upgrade it: %w", m.Leader(), kerr.UnsupportedVersion)
-	}
+	_, err := m.change(ctx, change{MoveClock: &clockRequest{By: ms, Ends: ends}})
 	return err
 }
 

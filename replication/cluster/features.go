@@ -56,8 +56,8 @@ func checkFeature(name string, level int16) error {
 // decideFeature validates level and returns the command that finalizes it for the named feature, or none if the feature
 // already has that level.
 //
-// Errors: INVALID_UPDATE_VERSION, also for a metadata.version below the current one, because older releases might not
-// be able to read the metadata written since.
+// Errors: INVALID_UPDATE_VERSION, also for a metadata.version below the current one, because the metadata written
+// since may need the current one.
 func decideFeature(img *Image, name string, level int16) ([]command, error) {
 	if err := checkFeature(name, level); err != nil {
 		return nil, err

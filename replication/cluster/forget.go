@@ -45,7 +45,7 @@ func (m *Metadata) ForgetTopics(ctx context.Context, ids []UUID) error {
 }
 
 // decideForget returns a second DeleteTopic command for each of ids that belongs to a deleted topic, which removes the
-// record of that id. time is the current time in ms. Earlier releases can read this command too, and keep the ids.
+// record of that id. time is the current time in ms.
 func decideForget(img *Image, ids []UUID, time int64) (commands []command) {
 	for _, id := range ids {
 		if _, dead := img.Dead(id); dead {

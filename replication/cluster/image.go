@@ -20,7 +20,7 @@ type Image struct {
 	ahead          int64 // how far the clock is ahead, in ms; see Ahead
 	nextProducerID int64
 	features       map[string]int16
-	foundedShare   int16 // share.version at the founding; 0 if an earlier release has written the state file
+	foundedShare   int16 // share.version at the founding; 0 if the state file lacks that field
 	brokers        map[int32]*Broker
 	left           map[int32]struct{} // unregistered, and not registered again
 	topics         map[string]*Topic

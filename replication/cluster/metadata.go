@@ -70,9 +70,7 @@ type Config struct {
 	WaitLed func(ctx context.Context) error
 	// Fenced reports whether a broker is unresponsive. If it is nil, none is.
 	Fenced func(node int32) bool
-	// CheckSupport returns an error unless all other brokers support a level of a feature. If it is nil, they all do.
-	CheckSupport func(ctx context.Context, name string, level int16) error
-	Logger       *slog.Logger // if nil, nothing is logged
+	Logger *slog.Logger // if nil, nothing is logged
 
 	mapFlags int // 0, except in tests, which set flags that make mapping the state file fail
 }

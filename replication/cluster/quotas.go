@@ -107,7 +107,7 @@ func (m *Metadata) AlterQuotas(ctx context.Context, alterations []QuotaAlteratio
 	if err != nil {
 		return nil, err
 	}
-	return out.errors(len(alterations))
+	return out.errors(), nil
 }
 
 // decideQuotas validates each alteration in req. It returns the commands for the valid ones (none with ValidateOnly),

@@ -213,7 +213,7 @@ func (m *Metadata) Reassign(ctx context.Context, requested []Move, sameFactor bo
 	if err != nil {
 		return nil, err
 	}
-	return out.errors(len(requested))
+	return out.errors(), nil
 }
 
 // A GroupFound is the controller's observation of a partition's Raft group.

@@ -3,11 +3,8 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // resetRequest asks to return the cluster to its state when it was founded.
@@ -16,20 +13,21 @@ type resetRequest struct{}
 // Reset deletes all topics, and reverts the changes made while the cluster ran: dynamic configurations, quotas, ACLs,
 // feature levels and the clock. The brokers stay registered, and producer ids, topic ids and epochs are not reused.
 //
-// Errors: NOT_CONTROLLER, UNSUPPORTED_VERSION if the controller runs an older release.
+// Errors: NOT_CONTROLLER.
 func (m *Metadata) Reset(ctx context.Context) error {
-	before := m.Image()
-	if _, err := m.change(ctx, change{Reset: &resetRequest{}}); err != nil {
-		return err
+	_, err := m.change(ctx, change{Reset: &resetRequest{}})
+	return err
+}
+
+// resetFeatures returns the feature levels that a reset of the cluster restores: the defaults,
+// overridden by Config.Features. A cluster that was not founded with share.version 2 returns to 1.
+func (m *Metadata) resetFeatures(img *Image) map[string]int16 {
+	features := defaultFeatures()
+	if img.ClusterID != "" && img.foundedShare < 2 {
+		features[ShareVersion] = 1
 	}
-	after := m.Image()
-	for id, t := range before.ids {
-		if _, lives := after.TopicByID(id); lives { // an older release treats it as an empty change
-			return fmt.Errorf("metadata: topic %s was not deleted, because node %d runs a version without reset; upgrade it: %w",
-				t.Name, m.Leader(), kerr.UnsupportedVersion)
-		}
-	}
-	return nil
+	maps.Copy(features, m.cfg.Features)
+	return features
 }
 
 // decideReset returns the commands that delete all topics, dynamic configurations, quotas and ACLs, reset the clock,

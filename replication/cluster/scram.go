@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -80,21 +79,16 @@ func (m *Metadata) AlterScram(ctx context.Context, alterations []ScramAlteration
 	if err != nil {
 		return nil, err
 	}
-	return out.errors(len(alterations))
+	return out.errors(), nil
 }
 
-// errors returns one error, or nil, for each item of a metadata change that has parts items. It fails if the outcome
-// has a different number of results.
-func (o outcome) errors(parts int) ([]error, error) {
-	if len(o.Refused) != parts {
-		return nil, fmt.Errorf("%d outcomes for a change of %d parts; the controller may run an older version: %w",
-			len(o.Refused), parts, kerr.UnknownServerError)
-	}
-	errs := make([]error, parts)
+// errors returns one error, or nil, for each item of a metadata change.
+func (o outcome) errors() []error {
+	errs := make([]error, len(o.Refused))
 	for i, r := range o.Refused {
 		errs[i] = r.err()
 	}
-	return errs, nil
+	return errs
 }
 
 // decideScram returns the commands for those alterations that change a credential, and one result per alteration, in

@@ -32,8 +32,7 @@ const (
 	nonceSize = 32
 	proofSize = sha256.Size
 
-	// openVersion is the handshake version of nodes without a secret, whose proofs are zeros. Earlier releases use it with
-	// a secret too. Their proofs allow fast guessing, so isEarlier limits their use.
+	// openVersion is the handshake version of nodes without a secret, whose proofs are zeros.
 	openVersion = 3
 	// secretVersion is the handshake version of nodes with a secret.
 	secretVersion = 4
@@ -127,7 +126,7 @@ func readHello(r *bufio.Reader) (h hello, err error) {
 // proof returns the HMAC over the greeting h and the acceptor's nonce that proves knowledge of the secret, or zeros if
 // there is no secret. side ("dial" or "accept") is included, so that neither side can replay the other's proof.
 func (m *Mesh) proof(side string, h hello, acceptor []byte) []byte {
-	key := m.cfg.Secret
+	var key []byte
 	switch h.version {
 	case secretVersion:
 		key = m.key
@@ -183,8 +182,7 @@ var (
 		"must be the same on all brokers")
 	errNoResponse = errors.New("the node closed the connection without a response; its log says why")
 	errNoSecond   = errors.New("it proves the password or certificate of a second listener, which this broker does not require")
-	errEarlier    = errors.New("it did not prove that it knows the password in sasl.jaas.config: it has none, or it runs an " +
-		"earlier release and this broker has not reached it yet")
+	errNoSecret   = errors.New("it has no password in sasl.jaas.config, and this broker requires one")
 )
 
 // A dialError wraps a failure to establish a connection, as opposed to a failed handshake.
@@ -192,29 +190,22 @@ type dialError struct{ error }
 
 func (e dialError) Unwrap() error { return e.error }
 
-// connect dials the node with id to at address, performs the handshake, and returns the connection and its reader.
-// earlier reports whether it fell back to the greeting of an earlier release: such a node closes the connection on an
-// unknown greeting, and is then greeted again in its own version. That reveals nothing, because in that version the
-// acceptor sends its proof first. A node that does not share the secret of Config.Second is greeted again without it,
-// if Second.Greetings allows that.
-func (m *Mesh) connect(ctx context.Context, address string, to int32, class class) (c net.Conn, r *bufio.Reader, earlier bool, err error) {
+// connect dials the node with id to at address, performs the handshake, and returns the connection
+// and its reader. A node that does not share the secret of Config.Second is greeted again without
+// it, if Second.Greetings allows that.
+func (m *Mesh) connect(ctx context.Context, address string, to int32, class class) (net.Conn, *bufio.Reader, error) {
 	if second := m.cfg.Second; second != nil {
 		if with, without := second.Greetings(); with {
-			c, r, err = m.greet(ctx, address, to, class, secondVersion)
+			c, r, err := m.greet(ctx, address, to, class, secondVersion)
 			if retry := errors.Is(err, errNoResponse) || errors.Is(err, errProof); !without || !retry {
-				return c, r, false, second.explain(err)
+				return c, r, second.explain(err)
 			}
 		}
 	}
 	if m.cfg.Secret == nil {
-		c, r, err = m.greet(ctx, address, to, class, openVersion)
-		return c, r, false, err
+		return m.greet(ctx, address, to, class, openVersion)
 	}
-	if c, r, err = m.greet(ctx, address, to, class, secretVersion); !errors.Is(err, errNoResponse) {
-		return c, r, false, err
-	}
-	c, r, err = m.greet(ctx, address, to, class, openVersion)
-	return c, r, true, err
+	return m.greet(ctx, address, to, class, secretVersion)
 }
 
 func (m *Mesh) greet(ctx context.Context, address string, to int32, class class, version byte) (net.Conn, *bufio.Reader, error) {

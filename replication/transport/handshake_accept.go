@@ -22,15 +22,10 @@ func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader)
 		return h, err
 	}
 	if h.version == secondVersion && m.cfg.Second == nil {
-		return h, errNoSecond // no reason is sent, as in an earlier release, so the dialer may try another version
+		return h, errNoSecond // no reason is sent, so the dialer may try another version
 	}
 	if m.cfg.Secret != nil && h.version == openVersion {
-		if !m.isEarlier(h.from) {
-			return h, errEarlier // no reason is sent, because a starting broker of an earlier release exits if it is refused
-		}
-		if err := m.checkHello(h); err != nil { // an attacker that relays a proof for another node could impersonate that node
-			return h, refuseHandshake(c, err)
-		}
+		return h, errNoSecret // no reason is sent, because the dialer has proved nothing
 	}
 	var nonce [nonceSize]byte
 	if _, err := rand.Read(nonce[:]); err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -40,7 +39,7 @@ func TestStrangersAreRefused(t *testing.T) {
 					with = nil
 				}
 				one, two := start(t, network, 1, c.change), start(t, network, 2, with)
-				if _, _, _, err := one.connect(t.Context(), two.address, 2, control); err == nil || !strings.Contains(err.Error(), c.want) {
+				if _, _, err := one.connect(t.Context(), two.address, 2, control); err == nil || !strings.Contains(err.Error(), c.want) {
 					t.Errorf("greeting = %v, want %q in it", err, c.want)
 				}
 			})
@@ -65,9 +64,8 @@ func TestDialerWithoutTheSecretLearnsNothing(t *testing.T) {
 			}
 			return c
 		}
-		earlier := dial(openVersion)
-		if got, err := io.ReadAll(earlier); len(got) > 0 {
-			t.Errorf("the greeting of an earlier release was answered: %x, %v", got, err)
+		if got, err := io.ReadAll(dial(openVersion)); len(got) > 0 {
+			t.Errorf("a greeting without a secret was answered: %x, %v", got, err)
 		}
 		c, began := dial(secretVersion), time.Now()
 		response := make([]byte, 1+nonceSize)
@@ -104,7 +102,7 @@ func TestProofIsSlowToGuess(t *testing.T) {
 		}
 		defer impostor.Close()
 		go func() {
-			_, _, _, err := one.connect(t.Context(), "127.0.0.1:7002", 2, control)
+			_, _, err := one.connect(t.Context(), "127.0.0.1:7002", 2, control)
 			if err == nil {
 				t.Error("a node without the secret was believed")
 			}
@@ -139,112 +137,6 @@ func TestProofIsSlowToGuess(t *testing.T) {
 	})
 }
 
-// An earlierNode uses the handshake of releases up to 2a4c054.
-type earlierNode struct {
-	*node
-	listener net.Listener
-}
-
-func startEarlier(t *testing.T, network *memnet.Network, id int32) earlierNode {
-	t.Helper()
-	n := earlierNode{}
-	n.node = start(t, network, id, func(c *Config) {
-		secret(c)
-		n.listener, c.Listener = c.Listener, nil
-	})
-	context.AfterFunc(n.ctx, func() { _ = n.listener.Close() })
-	n.tasks.Go(func() {
-		for {
-			raw, err := n.listener.Accept()
-			if err != nil {
-				return
-			}
-			n.tasks.Go(func() { n.serveEarlier(raw) })
-		}
-	})
-	return n
-}
-
-func (n earlierNode) serveEarlier(raw net.Conn) {
-	defer context.AfterFunc(n.ctx, func() { _ = raw.Close() })()
-	defer raw.Close()
-	r := newReader(raw)
-	h, err := readHello(r)
-	if err != nil || h.version != openVersion {
-		return
-	}
-	nonce, proof := make([]byte, nonceSize), make([]byte, proofSize)
-	if _, err := raw.Write(append(append([]byte{0}, nonce...), n.proof("accept", h, nonce)...)); err != nil {
-		return
-	}
-	if _, err := io.ReadFull(r, proof); err != nil || !hmac.Equal(proof, n.proof("dial", h, nonce)) {
-		return
-	}
-	if _, err := raw.Write([]byte{0}); err == nil {
-		_ = n.readRequests(h, newConn(raw, r, h.class))
-	}
-}
-
-// dials performs the handshake of an earlier release with other and reports whether it was accepted. It fails the test
-// on an explicit refusal, which would make such a release give up.
-func (n earlierNode) dials(t *testing.T, other *node) bool {
-	t.Helper()
-	c, _, err := n.greet(t.Context(), other.address, other.NodeID(), control, openVersion)
-	if err == nil {
-		return c.Close() == nil
-	}
-	if errors.Is(err, ErrRefused) {
-		t.Errorf("the node of an earlier release was told to give up: %v", err)
-	}
-	return false
-}
-
-// A node accepts the handshake of an earlier release only from a peer whose own listener shows that it runs that
-// release, and never after that peer's upgrade.
-func TestUpgradeFromTheEarlierGreeting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var lines logLines
-		network := memnet.New()
-		one := start(t, network, 1, func(c *Config) { secret(c); c.Logger = slog.New(slog.NewTextHandler(&lines, nil)) })
-		two := startEarlier(t, network, 2)
-		if two.dials(t, one) {
-			t.Error("the earlier greeting was accepted from a node that has not shown its release")
-		}
-		one.SetPeers(map[int32]string{2: two.address, 3: "127.0.0.1:7003"})
-		<-one.Peer(2).Up()
-		if !two.dials(t, one) {
-			t.Error("a node of an earlier release was not let in")
-		}
-		if c, err := network.Dial(t.Context(), "tcp", one.address); err != nil {
-			t.Fatal(err)
-		} else if _, err := c.Write((hello{version: openVersion, from: 2, to: 3, cluster: one.cfg.ClusterID}).put(nil)); err != nil {
-			t.Fatal(err)
-		} else if response, err := io.ReadAll(c); err != nil || len(response) == 0 || response[0] != 1 {
-			t.Errorf("the greeting for another node was answered with %x, %v: whoever relays it could stand in for that node", response, err)
-		}
-		three := startEarlier(t, network, 4)
-		if three.dials(t, one) {
-			t.Error("the earlier greeting was accepted from another node")
-		}
-		if got, err := two.CallAddress(t.Context(), one.address, []byte("visit")); string(got) != "2 says visit" {
-			t.Errorf("visit = %q, %v", got, err)
-		}
-		if err := two.Close(); err != nil {
-			t.Fatal(err)
-		}
-		synctest.Wait() // until node 1 has seen both connections end, or join could take them for the new ones
-		upgraded := start(t, network, 2, secret)
-		join(t, one, upgraded)
-		if two.dials(t, one) {
-			t.Error("the earlier greeting was accepted after the upgrade")
-		}
-		synctest.Wait() // the node logs an upgrade after it has connected
-		if got := lines.String(); !strings.Contains(got, "a broker runs an earlier release") || !strings.Contains(got, "a broker was upgraded") {
-			t.Errorf("the log has %s", got)
-		}
-	})
-}
-
 // Connections that send nothing do not prevent a node from connecting.
 func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -258,7 +150,7 @@ func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
 			defer c.Close()
 		}
 		synctest.Wait()
-		c, _, _, err := two.connect(t.Context(), one.address, 1, control)
+		c, _, err := two.connect(t.Context(), one.address, 1, control)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,8 +7,7 @@ import (
 )
 
 // After the greeting, the dialer's first frame is a call in which both nodes introduce themselves. Either may then
-// reject the other, before any Raft request has been exchanged. Releases up to 4ee7413 send no introduction, and reject
-// it like any unknown call. Such a rejection leaves the connection open.
+// reject the other, before any Raft request has been exchanged.
 
 // callIntroduction is the first byte of an introduction. No request of Config.Call may begin with it.
 const callIntroduction = 0xff
@@ -16,7 +15,10 @@ const callIntroduction = 0xff
 // introductionHead precedes the introduction in its frame: a call without a time limit.
 var introductionHead = []byte{0, 0, 0, 0, callIntroduction}
 
-var errNotAccepted = fmt.Errorf("%w: it did not accept this node's introduction; its log says why", ErrUnreachable)
+var (
+	errNotAccepted    = fmt.Errorf("%w: it did not accept this node's introduction; its log says why", ErrUnreachable)
+	errNoIntroduction = errors.New("the node does not introduce itself: upgrade it")
+)
 
 // An Introducer decides which nodes of the same cluster id may talk to this one.
 type Introducer interface {
@@ -32,7 +34,7 @@ type Introduction struct {
 	Address string // of its listener
 	// Inbound reports whether it dialed this node as one of its peers.
 	Inbound bool
-	// Body is the result of its Introduce, and is valid only during Check. It is nil if the node runs an earlier release.
+	// Body is the result of its Introduce, and is valid only during Check.
 	Body []byte
 }
 
@@ -56,15 +58,14 @@ func (m *Mesh) introduce(ctx context.Context, c *conn, to int32, address string)
 		return fmt.Errorf("introduction: %w", errors.Join(ctx.Err(), err))
 	}
 	defer b.release()
-	other, response := Introduction{Node: to, Address: address}, *b.bytes
+	response := *b.bytes
 	switch {
 	case h.kind == kindRefusal:
-		return m.cfg.Introducer.Check(ctx, other)
+		return errNoIntroduction
 	case h.kind != kindResponse || len(response) < 2:
 		return fmt.Errorf("the response to an introduction is a frame of kind %d with %d bytes", h.kind, len(response))
 	}
-	other.Body = response[1:]
-	if err := m.cfg.Introducer.Check(ctx, other); err != nil {
+	if err := m.cfg.Introducer.Check(ctx, Introduction{Node: to, Address: address, Body: response[1:]}); err != nil {
 		return err
 	}
 	if response[0] == 0 {
@@ -92,13 +93,13 @@ func (m *Mesh) checkDialer(ctx context.Context, dialer hello, c *conn, id uint64
 		}
 		return c.write(header{kind: kindRefusal, id: id}, []byte("this node takes no introductions"))
 	}
+	if introduction == nil {
+		return errNoIntroduction
+	}
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
 	other := Introduction{Node: dialer.from, Address: dialer.address, Inbound: dialer.class != singleCall, Body: introduction}
 	refusal := m.cfg.Introducer.Check(ctx, other)
-	if introduction == nil {
-		return refusal
-	}
 	own, err := m.cfg.Introducer.Introduce(ctx, dialer.from)
 	if err == nil {
 		err = c.write(header{kind: kindResponse, id: id}, putBool(nil, refusal == nil), own)

@@ -18,7 +18,6 @@ type namesake struct {
 	name    atomic.Value // a string; "?" means no name
 	lenient bool
 	checks  atomic.Int32
-	earlier atomic.Bool // a node sent no introduction
 }
 
 func named(name string) *namesake {
@@ -35,10 +34,6 @@ func (n *namesake) Introduce(context.Context, int32) ([]byte, error) {
 
 func (n *namesake) Check(_ context.Context, other Introduction) error {
 	n.checks.Add(1)
-	if other.Body == nil {
-		n.earlier.Store(true)
-		return nil
-	}
 	if own, theirs := n.name.Load(), string(other.Body); !n.lenient && own != theirs && own != "?" && theirs != "?" {
 		return errOtherName
 	}
@@ -89,13 +84,12 @@ func TestNodesThatRefuseEachOtherDialWithPauses(t *testing.T) {
 	})
 }
 
-func TestNodeWithoutIntroductionsIsAccepted(t *testing.T) {
+func TestNodeWithoutIntroductionsIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		newer := named("a")
-		one, two := introduced(t, newer.use, nil)
-		wantContact(t, one, two, true)
-		if !newer.earlier.Load() {
-			t.Error("Check was not told of the earlier release")
+		one, two := introduced(t, named("a").use, nil)
+		wantContact(t, one, two, false)
+		if _, err := one.CallAddress(t.Context(), two.address, []byte("hi")); !errors.Is(err, errNoIntroduction) {
+			t.Errorf("a call of the node that refuses: %v", err)
 		}
 	})
 }

@@ -26,7 +26,6 @@ type Peer struct {
 	contact atomic.Int64
 	resumed atomic.Int64 // when a response arrived after a silence of fenceAfter, in the same unit; 0 if never
 	alive   atomic.Bool  // as last reported through Config.Changed
-	earlier atomic.Bool  // whether the peer runs an earlier release, as last logged
 
 	mu        sync.Mutex     // guards the fields below
 	reaches   map[int32]bool // the nodes that the peer is in contact with, as it last reported
@@ -157,7 +156,6 @@ type link struct {
 
 	mu      sync.Mutex    // guards the fields below
 	conn    *conn         // nil while disconnected
-	earlier bool          // conn was established with the greeting of an earlier release
 	up      chan struct{} // closed while connected
 	refused bool          // the connection ended, and dialing has failed since
 	lastID  uint64
@@ -203,7 +201,7 @@ func (l *link) runConnection() error {
 	p := l.peer
 	ctx, cancel := context.WithTimeout(p.ctx, helloTimeout)
 	defer cancel()
-	raw, r, earlier, err := p.mesh.connect(ctx, p.address, p.node, l.class)
+	raw, r, err := p.mesh.connect(ctx, p.address, p.node, l.class)
 	if err != nil {
 		// After a timeout, nothing came back; the length of the peer's silence then decides whether it is alive.
 		if failed := (dialError{}); errors.As(err, &failed) && ctx.Err() == nil {
@@ -218,8 +216,7 @@ func (l *link) runConnection() error {
 		c.close(err)
 		return err
 	}
-	l.useConn(c, earlier)
-	p.logEarlier(earlier)
+	l.useConn(c)
 	if l.class == control {
 		p.pingOnce() // otherwise the peer would count as dead until the next regular ping
 	}
@@ -232,11 +229,10 @@ func (l *link) runConnection() error {
 	return err
 }
 
-func (l *link) useConn(c *conn, earlier bool) {
+func (l *link) useConn(c *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.conn = c
-	l.earlier = earlier
 	l.refused = false
 	close(l.up)
 }

@@ -78,7 +78,7 @@ func (m *Mesh) pingAllExcept(lost *Peer) {
 }
 
 // reachabilitySize is the size of one entry in a ping: a peer's node id (4 bytes) and whether it is alive (1 byte).
-// A node that is about to stop lists itself as not alive. Earlier releases ignore that entry.
+// A node that is about to stop lists itself as not alive.
 const reachabilitySize = 5
 
 func (m *Mesh) encodeReachability() []byte {

@@ -16,7 +16,7 @@ import (
 
 // A Second holds requirements that nodes must meet in addition to those of their connection and of Config.Secret. Kafka's brokers
 // use two listeners among themselves, and these are the requirements of the second one. A dialer proves them with a greeting of
-// its own version, which releases up to 4ee7413 do not know.
+// its own version.
 type Second struct {
 	// Secret is a second shared secret, or nil. Both sides prove it.
 	Secret []byte

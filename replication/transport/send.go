@@ -73,7 +73,7 @@ func (m *Mesh) CallAddress(ctx context.Context, address string, request []byte) 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(m.ctx, cancel)()
-	raw, r, _, err := m.connect(ctx, address, anyNode, singleCall)
+	raw, r, err := m.connect(ctx, address, anyNode, singleCall)
 	if err != nil {
 		return nil, fmt.Errorf("visit %s: %w", address, err)
 	}

@@ -42,7 +42,8 @@ var folders = map[string]struct {
 const readFile = "read.txt"
 
 // TestRecord runs a release's binary to create sample data directories, and archives them in testdata for the
-// compatibility tests. It is skipped without the flags -program and -release.
+// compatibility tests. It is skipped without the flags -program and -release. Record a release only
+// if it changes the layout of the data.
 func TestRecord(t *testing.T) {
 	if *program == "" || *release == "" {
 		t.Skip("makes new folders: it needs -program and -release")

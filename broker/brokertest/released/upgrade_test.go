@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A cluster that the earlier release c8d0345 or 2a4c054 created rejects share group members until share.version is
+// A cluster that was founded without share.version rejects share group members until that feature is
 // upgraded. The upgrade survives a restart.
 func TestShareGroupsComeWithAnUpgrade(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, _ []string) {
 		var want error // later releases have share groups from their first start
-		if strings.Contains(t.Name(), "/c8d0345/") || strings.Contains(t.Name(), "/2a4c054/") {
+		if strings.Contains(t.Name(), "/c8d0345/") {
 			want = kerr.UnsupportedVersion
 		}
 		synctest.Test(t, func(t *testing.T) {

@@ -10,5 +10,4 @@
 //	listener.go              secures the connections between brokers
 //	gate.go                  decides which nodes may connect
 //	gate_second_listener.go  checks the requirements of the second listener between brokers
-//	gate_requirement.go      phases in requirements that earlier releases did not have
 package membership

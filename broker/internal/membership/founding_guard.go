@@ -101,9 +101,6 @@ func (g *foundingGuard) Introduce(ctx context.Context, to int32) ([]byte, error)
 //
 // Errors: errOtherFounding; others if the brokers may accept each other later.
 func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction) error {
-	if other.Body == nil {
-		return g.checkEarlierRelease(other)
-	}
 	var theirs introduction
 	if err := json.Unmarshal(other.Body, &theirs); err != nil {
 		return fmt.Errorf("introduction of the broker at %s: %w", other.Address, err)
@@ -123,7 +120,7 @@ func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction)
 	}
 	err = fmt.Errorf("the broker at %s has the founding %v, this broker has %v: %w", other.Address, theirs.Founding, own.Founding,
 		errOtherFounding)
-	g.logRefusal(other.Node, "refusing a broker of another cluster; it counts as down", err)
+	g.logRefusal(other.Node, err)
 	if other.Inbound && own.yieldsTo(theirs) {
 		g.displace(err)
 	}
@@ -135,22 +132,6 @@ func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction)
 // older one continues.
 func (own introduction) yieldsTo(dialer introduction) bool {
 	return dialer.Claims && (!own.Claims || dialer.Founding.Time < own.Founding.Time)
-}
-
-// checkEarlierRelease decides whether to accept a broker of an earlier release, which does not identify its metadata
-// history. The only voter of a cluster knows all of its brokers, so it returns an error for inbound connections from
-// unknown ones. All other cases are accepted.
-func (g *foundingGuard) checkEarlierRelease(other transport.Introduction) error {
-	if !other.Inbound {
-		return nil
-	}
-	g.noteCaller(other)
-	if !g.member.started.Load() || g.member.isKnownNode(other.Node) || !g.member.isOnlyVoter() {
-		return nil
-	}
-	err := fmt.Errorf("the broker at %s is not registered here. Unless it is about to join, %w", other.Address, errOtherFounding)
-	g.logRefusal(other.Node, "refusing an unknown broker of an earlier release", err)
-	return err
 }
 
 // isOnlyVoter reports whether this broker is the only voter of the metadata's Raft group.
@@ -183,7 +164,7 @@ func (g *foundingGuard) follow(node int32, f founding) error {
 	return nil
 }
 
-func (g *foundingGuard) logRefusal(node int32, message string, err error) {
+func (g *foundingGuard) logRefusal(node int32, err error) {
 	g.mu.Lock()
 	due := time.Since(g.logged[node]) >= conflictLogInterval
 	if due {
@@ -191,7 +172,7 @@ func (g *foundingGuard) logRefusal(node int32, message string, err error) {
 	}
 	g.mu.Unlock()
 	if due {
-		g.member.cfg.Logger.Error(message, "peer", node, "error", err)
+		g.member.cfg.Logger.Error("refusing a broker of another cluster; it counts as down", "peer", node, "error", err)
 	}
 }
 

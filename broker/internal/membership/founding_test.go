@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/replication/cluster"
-	"github.com/oncelog/oncelog/replication/transport"
 )
 
 func TestWhichFoundingsConflict(t *testing.T) {
@@ -67,26 +66,6 @@ func TestFoundingsOfTheSameMomentDiffer(t *testing.T) {
 	if all[0].Time != all[1].Time || !all[0].conflicts(all[1]) {
 		t.Errorf("foundings %v, want two of the same time that conflict", all)
 	}
-}
-
-func TestOnlyVoterRefusesUnknownBrokersOfEarlierReleases(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := openFounder(t)
-		peer := transport.Introduction{Node: 2, Address: "127.0.0.1:9094", Inbound: true}
-		if err := m.guard.Check(t.Context(), peer); !errors.Is(err, errOtherFounding) {
-			t.Errorf("an unknown broker: %v, want a refusal", err)
-		}
-		if err := m.guard.Check(t.Context(), transport.Introduction{Node: peer.Node, Address: peer.Address}); err != nil {
-			t.Errorf("its request to join: %v", err)
-		}
-		if err := m.metadata.JoinBroker(t.Context(), peer.Node, peer.Address, ""); err != nil {
-			t.Fatal(err)
-		}
-		m.FollowBrokers(m.image())
-		if err := m.guard.Check(t.Context(), peer); err != nil {
-			t.Errorf("after it has joined: %v", err)
-		}
-	})
 }
 
 func TestEmptyBrokerFollowsOneFoundingAtATime(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
@@ -65,10 +64,10 @@ func (g *nodeGate) secondConfig() *transport.Second {
 
 // greetings implements transport.Second. It reports whether this broker may open a connection to another with a
 // handshake that proves the password or certificate of the second listener between brokers, and whether it may do so
-// without. Once the second password is required, the acceptor must prove it too.
+// without. If there is a second password, the acceptor must prove it too.
 func (g *nodeGate) greetings() (with, without bool) {
 	password := g.second.login.secret != nil
-	return password || g.hasTwoCertificates(), !password || g.both.isLenient()
+	return password || g.hasTwoCertificates(), !password
 }
 
 // hasTwoCertificates reports whether the second listener between brokers needs a different certificate from the one
@@ -87,41 +86,23 @@ func (g *nodeGate) credential(c net.Conn) ([]byte, error) {
 	return certproof.Make(tlsState(c), g.second.certificate.TLS.Client().Certificates[0])
 }
 
-// admitSecond implements transport.Second. It returns an error if the dialing node from lacks the password, certificate
-// or permission of the second listener between brokers, unless these are not enforced yet and the node is certainly a
-// broker. proved is whether the node proved that password, and credential is its proof of that certificate.
-func (g *nodeGate) admitSecond(ctx context.Context, from int32, c net.Conn, proved bool, credential []byte) error {
-	needed, refusal := g.checkSecond(c, proved, credential)
-	if refusal != nil {
-		refusal = g.second.refusal(refusal)
-		if err := g.admitEarlier(ctx, g.both, from, c, refusal); err != nil {
-			return err
-		}
-	} else if err := g.permitSecond(ctx, from, c, needed); err != nil {
-		return err
+// admitSecond implements transport.Second. It returns an error if a dialing node lacks the password,
+// certificate or permission of the second listener between brokers. proved is whether the node
+// proved that password, and credential is its proof of that certificate.
+func (g *nodeGate) admitSecond(ctx context.Context, _ int32, c net.Conn, proved bool, credential []byte) error {
+	principals, err := g.checkSecond(c, proved, credential)
+	if err != nil {
+		return g.second.refusal(err)
 	}
-	if g.both.note(from, refusal == nil) && refusal != nil {
-		g.member.cfg.Logger.Warn("a broker is let in that meets the requirements of only one of the two listeners between brokers, because an "+
-			"earlier release created this cluster. When all brokers meet both, both will be required", "peer", from, "error", refusal)
-	}
-	return nil
-}
-
-// permitSecond returns an error if the dialing node from lacks the permission ClusterAction on the second listener
-// between brokers, unless that is not enforced yet and the node is certainly a broker. needed lists its principals
-// there that are not super users.
-func (g *nodeGate) permitSecond(ctx context.Context, from int32, c net.Conn, needed []acl.Subject) error {
-	if g.secondPermission == nil {
+	if g.member.cfg.Authorizer == nil {
 		return nil
 	}
-	var refusal error
-	for _, who := range needed {
-		refusal = g.second.refusal(errNoPermission(who))
-		if err := g.permit(ctx, g.secondPermission, from, c, who, refusal); err != nil {
+	for _, principal := range principals {
+		who := subjectAt(c, principal)
+		if err := g.permit(ctx, who, g.second.refusal(errNoPermission(who))); err != nil {
 			return err
 		}
 	}
-	g.notePermission(g.secondPermission, from, refusal)
 	return nil
 }
 
@@ -131,10 +112,9 @@ func (l *secondListener) refusal(reason error) error {
 }
 
 // checkSecond returns an error if a dialing node lacks the password or certificate of the second listener between
-// brokers. Otherwise it returns those of the node's principals that are not super users and so need an ACL. proved is
+// brokers. Otherwise it returns the node's principals on that listener. proved is
 // whether the node proved the password, and credential is its proof of the certificate.
-func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (needed []acl.Subject, err error) {
-	var principals []string
+func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (principals []string, err error) {
 	if g.second.login.secret != nil {
 		if !proved {
 			return nil, fmt.Errorf("it did not prove the password in %s; all brokers must have the same login", g.second.login.setting)
@@ -144,18 +124,13 @@ func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (need
 	if g.second.certificate != nil {
 		principal, err := g.secondPrincipal(c, credential)
 		if err != nil {
-			return nil, err
+			return nil, errCertificate(err)
 		}
 		if g.second.byName {
 			principals = append(principals, principal)
 		}
 	}
-	for _, principal := range principals {
-		if who := subjectAt(c, principal); g.member.cfg.Authorizer != nil && !isNode(g.settings, who) {
-			needed = append(needed, who)
-		}
-	}
-	return needed, nil
+	return principals, nil
 }
 
 // secondPrincipal verifies a dialing node's certificate for the second listener between brokers and returns its

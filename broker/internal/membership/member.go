@@ -39,7 +39,7 @@ type Config struct {
 
 // A Member is one broker's membership in its cluster.
 //
-// A starting broker calls CheckDir, OpenMesh, AttachNode, JoinsExisting, AttachMetadata, AwaitMajority, MarkStarted and Run, in this
+// A starting broker calls CheckDir, OpenMesh, AttachNode, JoinsExisting, AttachMetadata, AwaitMajority and Run, in this
 // order. The other methods are safe for concurrent use.
 type Member struct {
 	cfg Config
@@ -52,7 +52,6 @@ type Member struct {
 	node     *replication.Node
 	metadata *cluster.Metadata
 
-	started   atomic.Bool // see MarkStarted
 	dismissed atomic.Bool // this broker's removal from the cluster has been logged
 
 	mu    iomutex.Mutex    // guards known and the format file
@@ -100,10 +99,10 @@ func (m *Member) OpenMesh(serve func(ctx context.Context, from int32, body []byt
 	}
 	m.guard = newFoundingGuard(m)
 	config.Introducer = m.guard
-	if gate.permission != nil || gate.closed {
+	if gate.needsPermission || gate.closed {
 		config.Admit = gate.admit
 	}
-	if gate.permission != nil || gate.second != nil {
+	if gate.needsPermission || gate.second != nil {
 		m.gate = gate
 	}
 	return config, nil
@@ -128,9 +127,6 @@ func (m *Member) AttachMetadata(metadata *cluster.Metadata) {
 		close(m.guard.opened)
 	}
 }
-
-// MarkStarted records that the broker has applied the metadata once, and so knows the other brokers.
-func (m *Member) MarkStarted() { m.started.Store(true) }
 
 // Run starts the member's goroutines in tasks. They end when ctx is done.
 func (m *Member) Run(ctx context.Context, tasks *sync.WaitGroup) {

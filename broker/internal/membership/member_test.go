@@ -55,7 +55,6 @@ func openFounder(t *testing.T) *Member {
 	t.Cleanup(func() { must(t, metadata.Close()) })
 	m.AttachMetadata(metadata)
 	must(t, m.AwaitMajority(t.Context()))
-	m.MarkStarted()
 	_, err = metadata.RegisterBroker(t.Context(), cluster.Broker{ID: 1, Address: m.Address()})
 	must(t, err)
 	return m

@@ -16,8 +16,7 @@ import (
 const (
 	// formatName is the file that records the version and the owner of a data directory.
 	formatName = "oncelog.json"
-	// formatVersion is the newest layout of a data directory that this release supports. Since version 2, rows of .raft
-	// hold small payloads, which earlier releases would not find.
+	// formatVersion is the newest layout of a data directory that this release supports.
 	formatVersion = 2
 )
 
@@ -32,13 +31,10 @@ type format struct {
 	ClusterID string `json:"cluster.id,omitempty"` // empty for a single broker
 	// Nodes holds the last known addresses of the cluster's nodes.
 	Nodes map[int32]string `json:"nodes,omitempty"`
-	// PermissionRequired is set if other nodes need the permission ClusterAction. It is absent in directories that a
-	// release up to 2a4c054 created or used last; see nodeGate.
-	PermissionRequired bool `json:"permission.required,omitempty"`
-	// BothListenersRequired is set if other nodes must meet the requirements of both the controller listener and the
-	// inter-broker listener. It is absent in directories that a release up to 4ee7413 created or used last.
-	BothListenersRequired bool `json:"both.listeners.required,omitempty"`
-	// SecondPermissionRequired is PermissionRequired for the less secure of these listeners. It is absent in the same directories.
+	// A new directory of a cluster gets these three fields. They are never read: nodeGate always
+	// applies its requirements. But without them, a broker of 616dea48 would not apply all of them.
+	PermissionRequired       bool `json:"permission.required,omitempty"`
+	BothListenersRequired    bool `json:"both.listeners.required,omitempty"`
 	SecondPermissionRequired bool `json:"second.permission.required,omitempty"`
 
 	// grown is set if a single broker, which founded the cluster alone, accepts other brokers from now on.
@@ -47,7 +43,7 @@ type format struct {
 
 // checkFormat rejects a data directory that belongs to a newer release, or to another node or cluster than want. It
 // returns the directory's format, and a function mark that creates or updates the format file. The caller must call
-// mark before it writes any record to the directory, because older releases may not be able to read it.
+// mark before it writes any record to the directory.
 //
 // Errors: ErrNewerFormat.
 func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() error, err error) {
@@ -62,9 +58,6 @@ func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() e
 		want.PermissionRequired = joins
 		want.BothListenersRequired, want.SecondPermissionRequired = joins, joins
 		return want, func() error { return writeFormat(files, dir, want) }, nil
-	case f.NodeID == want.NodeID && f.ClusterID == want.ClusterID && f.Version < formatVersion:
-		f.Version = formatVersion // older releases cannot read what is written from now on
-		return f, func() error { return writeFormat(files, dir, f) }, nil
 	case f.NodeID == want.NodeID && f.ClusterID == want.ClusterID:
 		return f, func() error { return nil }, nil
 	}
@@ -101,17 +94,6 @@ func rememberNodes(files vfs.FS, dir string, nodes map[int32]string) error {
 		return err
 	}
 	f.Nodes = nodes
-	return writeFormat(files, dir, f)
-}
-
-// rememberRequirement persists a security requirement for other nodes: it reads the format file of dir, lets store
-// modify it, and writes it back. It does nothing if there is no such file.
-func rememberRequirement(files vfs.FS, dir string, store func(*format)) error {
-	f, found, err := readFormat(files, dir)
-	if err != nil || !found {
-		return err
-	}
-	store(&f)
 	return writeFormat(files, dir, f)
 }
 

@@ -17,14 +17,14 @@ func TestFolderIsRefused(t *testing.T) {
 		want    error // nil for any error
 		ok      bool
 	}{
-		"its own":            {`{"version":1,"node.id":3}`, 3, "", nil, true},
+		"its own":            {`{"version":2,"node.id":3}`, 3, "", nil, true},
 		"of a newer program": {`{"version":3,"node.id":3}`, 3, "", ErrNewerFormat, false},
-		"of another node":    {`{"version":1,"node.id":4}`, 3, "", nil, false},
+		"of another node":    {`{"version":2,"node.id":4}`, 3, "", nil, false},
 		"damaged":            {`{"version":`, 3, "", nil, false},
-		"of its cluster":     {`{"version":1,"node.id":3,"cluster.id":"a"}`, 3, "a", nil, true},
-		"of another cluster": {`{"version":1,"node.id":3,"cluster.id":"b"}`, 3, "a", nil, false},
-		"of no cluster":      {`{"version":1,"node.id":3}`, 3, "a", nil, false},
-		"of a cluster":       {`{"version":1,"node.id":3,"cluster.id":"a"}`, 3, "", nil, false},
+		"of its cluster":     {`{"version":2,"node.id":3,"cluster.id":"a"}`, 3, "a", nil, true},
+		"of another cluster": {`{"version":2,"node.id":3,"cluster.id":"b"}`, 3, "a", nil, false},
+		"of no cluster":      {`{"version":2,"node.id":3}`, 3, "a", nil, false},
+		"of a cluster":       {`{"version":2,"node.id":3,"cluster.id":"a"}`, 3, "", nil, false},
 	} {
 		files := vfs.NewMem()
 		if err := files.MkdirAll("d", 0o700); err != nil {
@@ -45,7 +45,7 @@ func TestFolderIsRefused(t *testing.T) {
 			t.Errorf("%s: a folder that was refused says %s, %v", name, left, err)
 		}
 		if left, _, err := readFormat(files, "d"); c.ok && (err != nil || left.Version != formatVersion || left.ClusterID != c.cluster) {
-			t.Errorf("%s: %+v, %v; want version %d, as an older program would not find what is written now", name, left, err, formatVersion)
+			t.Errorf("%s: %+v, %v; want version %d", name, left, err, formatVersion)
 		}
 	}
 }
@@ -57,6 +57,17 @@ func markDir(files vfs.FS, dir string, want format) error {
 		return err
 	}
 	return mark()
+}
+
+func TestNewFolderOfAClusterStatesItsRequirements(t *testing.T) {
+	files := vfs.NewMem()
+	must(t, files.MkdirAll("d", 0o700))
+	must(t, markDir(files, "d", format{NodeID: 3, ClusterID: "a"}))
+	const want = `{"version":2,"node.id":3,"cluster.id":"a",` +
+		`"permission.required":true,"both.listeners.required":true,"second.permission.required":true}` + "\n"
+	if got, err := settings.ReadFile(files, "d/"+formatName); err != nil || string(got) != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
 }
 
 func TestNewFolderIsMarkedWhole(t *testing.T) {

@@ -156,7 +156,7 @@ func DescribeAllBrokers(s *Broker) []Entry {
 }
 
 // source returns a synonym entry with a setting's name, value and source. It truncates values that are too long for a
-// response, which an earlier release could store.
+// response, which the stored metadata can contain.
 func source(name, value string, from kmsg.ConfigSource) configSynonym {
 	s := kmsg.NewDescribeConfigsResponseResourceConfigConfigSynonym()
 	value = phrase.Shorten(value, math.MaxInt16-64)

@@ -122,7 +122,7 @@ func errNotDynamic(name string) error {
 	return kafkaerr.New(kerr.InvalidRequest, "Cannot update these configs dynamically: [%s]", name)
 }
 
-// isIgnoredIfStored reports whether k is a static setting that a request to an earlier release could store in the metadata.
+// isIgnoredIfStored reports whether k is a static setting that the stored metadata may contain all the same.
 func (k *key[S]) isIgnoredIfStored() bool { return k.lenient && !k.dynamic }
 
 // harmfulZeros describes the zeros in s that Kafka does not let a request set. They would delete the records of all

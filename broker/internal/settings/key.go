@@ -42,8 +42,8 @@ type key[S any] struct {
 	wholeList bool
 	// emptyElements is set if Kafka allows a list to have empty elements.
 	emptyElements bool
-	// lenient is set if earlier releases did not know the setting, and so accepted any value. An invalid one in the properties or
-	// in the metadata counts as the default; only a request cannot set it.
+	// lenient is set if the stored metadata may contain any value for the setting, unchecked. An
+	// invalid one there or in the properties counts as the default; only a request cannot set it.
 	lenient bool
 	// unlisted settings are described only if they are set (Kafka's DynamicConfig).
 	unlisted bool
@@ -149,7 +149,7 @@ func (k *key[S]) invalid(value string, reason error) error {
 func (k *key[S]) normalize(value string) string {
 	v, err := parseValue(k.typ, value)
 	if err != nil {
-		return value // it was valid when it was set, so this must be an older release
+		return value // a stored value need not be valid
 	}
 	switch v := v.(type) {
 	case float64:

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// This file rejects the values that key.parse reads and Kafka does not. Earlier releases have stored such values, and they must
+// This file rejects the values that key.parse reads and Kafka does not. Stored metadata can have such values, and they must
 // keep their effect. So these checks reject only the values that a request changes. For properties, they cause a warning.
 
 // javaDouble matches the numbers that Java's Double.parseDouble reads.

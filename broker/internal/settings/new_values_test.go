@@ -187,7 +187,7 @@ func TestPropertiesAreJudgedAsByKafka(t *testing.T) {
 	}
 }
 
-// Values that earlier releases have stored keep their effect, and do not prevent other changes.
+// Stored values that Kafka refuses keep their effect, and do not prevent other changes.
 func TestStoredValuesKeepTheirEffect(t *testing.T) {
 	dynamic := map[string]string{
 		"log.cleanup.policy": "compact,", "num.replica.fetchers": "0", "ssl.keystore.type": "PEM",

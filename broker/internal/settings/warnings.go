@@ -20,8 +20,8 @@ func (s *Broker) Warn(logger *slog.Logger, providers *Providers) {
 	s.warnOfSelector(logger)
 }
 
-// warnOfRefusedValues logs a warning for each static setting with which Kafka does not start. Earlier releases, and often earlier
-// versions of Kafka, start with it, so it is no error.
+// warnOfRefusedValues logs a warning for each static setting with which Kafka does not start. Earlier
+// versions of Kafka often start with it, so it is no error.
 func (s *Broker) warnOfRefusedValues(logger *slog.Logger) {
 	const refused = "Kafka 4.4 does not start with this setting"
 	for _, name := range slices.Sorted(maps.Keys(s.Static)) {
@@ -88,8 +88,8 @@ func (s *Broker) WarnOfTextPlaceholders(logger *slog.Logger, providers *Provider
 	}
 }
 
-// warnOfSelector logs a warning if replica.selector.class has an unsupported value. Earlier releases ignored the
-// setting, so it is no error.
+// warnOfSelector logs a warning if replica.selector.class has an unsupported value. Consumers still get
+// the same records, so it is no error.
 func (s *Broker) warnOfSelector(logger *slog.Logger) {
 	if strings.TrimSpace(s.replicaSelector) != "" && !s.SelectsByRack() {
 		logger.Warn("replica.selector.class is not supported, so consumers read from leaders; oncelog cannot load Java classes",

@@ -98,8 +98,6 @@ func FuzzDecode(f *testing.F) {
 }
 
 // A share batch in the state Archiving is encoded as Available with a tagged field, and decodes as Archiving again.
-// Release 4ee7413 rejects state 3 and skips tagged fields, so it reads a record that waits for its dead letter as
-// available.
 func TestArchivingIsStoredAsAvailableWithATag(t *testing.T) {
 	waiting := delivery.Batch{First: 1, Last: 2, State: delivery.Archiving, Deliveries: 5}
 	s := Stored{Update: &delivery.Update{Complete: -1, Batches: []delivery.Batch{waiting}}}

@@ -260,7 +260,7 @@ func (m listenerMix) joins(t *testing.T, v visitor, secure *tls.Config, address 
 // greet connects to the inter-broker listener at address as node 9, with the secrets in config and with TLS if secure
 // is not nil, and makes one call. It returns nil if the broker accepts it.
 func greet(t *testing.T, config transport.Config, secure *tls.Config, address string) error {
-	config.NodeID, config.ClusterID = 9, "mix"
+	config.NodeID, config.ClusterID, config.Introducer = 9, "mix", emptyBroker{}
 	config.Receive = func(int32, transport.Group, any) transport.Wait { return nil }
 	config.Call = func(context.Context, int32, []byte) ([]byte, error) { return nil, nil }
 	if secure != nil {
@@ -277,6 +277,12 @@ func greet(t *testing.T, config transport.Config, secure *tls.Config, address st
 	_, err = mesh.CallAddress(t.Context(), address, []byte{1, 7, '{', '}'})
 	return err
 }
+
+// An emptyBroker introduces itself as a broker without metadata, and accepts all others.
+type emptyBroker struct{}
+
+func (emptyBroker) Introduce(context.Context, int32) ([]byte, error)    { return []byte("{}"), nil }
+func (emptyBroker) Check(context.Context, transport.Introduction) error { return nil }
 
 // reads reports whether a GET of url by the test client v returns 200. It sends token if v may use it and it is not
 // empty, and otherwise v's client password, if any.

@@ -13,10 +13,10 @@ var replicationBugs = []Bug{
 	{
 		Name: "term-unlearned", Does: "a forgetful replica follows any leader, without asking a majority for its term", Fuzzed: true,
 		Edits: []Edit{
-			{File: "replication/forgetful_decision.go", Is: `	case intact > len(voters)/2 || led && leader.short:`,
+			{File: "replication/forgetful_decision.go", Is: `	case intact > len(voters)/2:`,
 				Becomes: `	case led && BUG:
 		d.quorum = intactMajority
-	case intact > len(voters)/2 || led && leader.short:`},
+	case intact > len(voters)/2:`},
 		},
 	},
 	{
