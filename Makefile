@@ -108,7 +108,7 @@ race: ## run the packages with goroutines under the race detector
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it
-	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./testkit/console ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/demo ./testkit/explain ./cmd/oncelog/internal/local -golden
+	$(GO) test ./log ./txn ./broker ./broker/internal/settings ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./testkit/console ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/demo ./testkit/explain ./cmd/oncelog/internal/local -golden
 	$(GO) test ./cmd/oncelog/e2e -run TestCommandReference -golden
 
 sim: ## break clusters of 1 to 5 brokers in virtual time, with faults drawn from seeds

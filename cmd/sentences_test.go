@@ -21,7 +21,6 @@ var readers = map[string]string{
 	"cmd/oncelog/internal/cli/topics.go":         "franz-go repeats the message of a broker",
 	"cmd/oncelog/internal/try/story/released.go": "runs that earlier releases stored",
 	"conformance/verify/check_records.go":        "stored histories have Kafka's error codes only in the text of an error",
-	"protocol/event/older.go":                    "events of earlier releases",
 	"protocol/record/zstd.go":                    "klauspost/compress",
 	"internal/textfile/json.go":                  "encoding/json",
 }

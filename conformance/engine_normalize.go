@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/wire"
 )
@@ -111,7 +114,7 @@ func (n *normalizer) exchanges(entries []wire.Entry) []string {
 	}
 	responses := map[requestID]wire.Entry{}
 	for _, e := range entries {
-		if e.Direction == "answer" {
+		if e.Direction == "response" {
 			responses[requestID{e.Conn, e.Correlation}] = e
 		}
 	}
@@ -130,6 +133,8 @@ func (n *normalizer) exchanges(entries []wire.Entry) []string {
 		} else {
 			line += "no answer"
 		}
+		// Recordings and stored reports have the names of package kerr, as codeName does.
+		line = strings.ReplaceAll(line, apiname.NotLeader, kerr.NotLeaderForPartition.Message)
 		if !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}

@@ -83,7 +83,7 @@ func TestExchangesTellSalientFieldsOnce(t *testing.T) {
 		return wire.Entry{Direction: "request", API: "EndTxn", Version: 5, Conn: 1, Correlation: correlation, Body: json.RawMessage(body)}
 	}
 	tell := func(correlation int32, body string) wire.Entry {
-		return wire.Entry{Direction: "answer", API: "EndTxn", Version: 5, Conn: 1, Correlation: correlation, Body: json.RawMessage(body)}
+		return wire.Entry{Direction: "response", API: "EndTxn", Version: 5, Conn: 1, Correlation: correlation, Body: json.RawMessage(body)}
 	}
 	const first, ended = `{"TransactionalID":"Commit","ProducerID":4001,"Commit":true,"Other":[{"Offset":-1}]}`, `{"ThrottleMillis":3,"Error":"NONE","ProducerID":4001,"LeaderEpoch":-1}`
 	retried, whole := ask(2, first), ask(5, first)

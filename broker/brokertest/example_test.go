@@ -118,7 +118,7 @@ func ExampleServer_Fault() {
 		}
 		defer client.Close()
 
-		s.Fault(t, "lose-answer api=Produce topic=orders")
+		s.Fault(t, "lose-response api=Produce topic=orders")
 		if err := client.ProduceSync(t.Context(), kgo.StringRecord("one order")).FirstErr(); err != nil {
 			t.Fatal(err)
 		}

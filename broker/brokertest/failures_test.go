@@ -47,7 +47,7 @@ orders-0: the record at offset 1 is a duplicate of offset 0
 
 // writeTwice stores a duplicate, and lets the virtual time advance.
 func writeTwice(t testing.TB, s *brokertest.Server) {
-	s.Fault(t, "lose-answer api=Produce topic=orders")
+	s.Fault(t, "lose-response api=Produce topic=orders")
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial), kgo.ClientID("billing"),
 		kgo.DisableIdempotentWrite(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {

@@ -81,7 +81,7 @@ func TestAFaultReachesConnectedClients(t *testing.T) {
 			for partition, values := range []string{"a", "", "bcd"} {
 				for _, value := range values {
 					if value == 'c' {
-						s.Fault(t, "lose-answer api=Produce topic=orders partition=2")
+						s.Fault(t, "lose-response api=Produce topic=orders partition=2")
 					}
 					if err := writeOrder(t, client, int32(partition), string(value)); err != nil {
 						t.Fatal(err)
@@ -260,7 +260,7 @@ func TestTheFirstFaultKeepsTheOrderOfResponses(t *testing.T) {
 
 // When a rule has ended, its request is stored or its connection is closed, so the next test does not inherit it.
 func TestAFaultLeavesNothingPending(t *testing.T) {
-	for _, rule := range []string{"hold", "delay for=8s", "lose-answer then=hang", "duplicate after=8s"} {
+	for _, rule := range []string{"hold", "delay for=8s", "lose-response then=hang", "duplicate after=8s"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := brokertest.Start(t, brokertest.Options{Topics: withOrders})
 			client, test := ordersClient(t, s, nil, kgo.DisableIdempotentWrite()), &failureLog{TB: t}
@@ -269,7 +269,7 @@ func TestAFaultLeavesNothingPending(t *testing.T) {
 			synctest.Wait()
 			began := time.Now()
 			test.cleanup()
-			if !strings.HasPrefix(rule, "lose-answer") {
+			if !strings.HasPrefix(rule, "lose-response") {
 				wantOrders(t, s, "a")
 			}
 			if err := client.Flush(t.Context()); err != nil || time.Since(began) > 2*time.Second {

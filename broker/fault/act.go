@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/spelling"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // An Act is the action of a rule, named by the rule's first word.
@@ -17,8 +17,8 @@ type Act string
 const (
 	// Drop loses the request before it reaches the broker.
 	Drop Act = "drop"
-	// LoseAnswer lets the broker handle the request, and discards its response. Rules may also name it lose-response.
-	LoseAnswer Act = "lose-answer"
+	// LoseAnswer lets the broker handle the request, and discards its response.
+	LoseAnswer Act = "lose-response"
 	// Duplicate sends the same bytes once more, later and on a new connection.
 	Duplicate Act = "duplicate"
 	// Delay holds the request, or its response, for a while.
@@ -35,7 +35,7 @@ const (
 )
 
 // Faults that affect brokers and transactions rather than a request. A rule without api= acts immediately. A rule with
-// api= acts when it hits a request: before the request is forwarded or, with at=answer, after the broker has responded.
+// api= acts when it hits a request: before the request is forwarded or, with at=response, after the broker has responded.
 const (
 	// HoldCoordinator keeps transactions whose outcome is decided from completing.
 	HoldCoordinator Act = "hold-coordinator"
@@ -95,41 +95,51 @@ func (a Act) Apart() bool { return kinds[a].apart }
 // Inside reports whether the fault action a requires access to the internals of an oncelog broker.
 func (a Act) Inside() bool { return kinds[a].inside }
 
-// loseResponse is the name that the manual and messages use for LoseAnswer.
-const loseResponse = "lose-response"
+// Name returns a as a string.
+func (a Act) Name() string { return string(a) }
 
-// Name returns the name of a in texts for people. It differs from the value in JSON only for LoseAnswer.
-func (a Act) Name() string {
-	if a == LoseAnswer {
-		return loseResponse
+// Saved tries and rules that programs have built may spell LoseAnswer, and the value "response" of
+// Rule.At, like this.
+const (
+	savedLoseAnswer = "lose-answer"
+	savedAtResponse = "answer"
+)
+
+// UnmarshalText sets a to the act with the given name, in either spelling that Parse accepts.
+func (a *Act) UnmarshalText(name []byte) error {
+	*a = Act(name).respelled()
+	return nil
+}
+
+func (a Act) respelled() Act {
+	if a == savedLoseAnswer {
+		return LoseAnswer
 	}
-	return string(a)
+	return a
 }
 
 // actOf returns the act with the given name, or an error that suggests valid names.
 func actOf(name string) (Act, error) {
-	if name == loseResponse {
-		return LoseAnswer, nil
-	}
-	if _, ok := kinds[Act(name)]; ok {
-		return Act(name), nil
+	act := Act(name).respelled()
+	if _, ok := kinds[act]; ok {
+		return act, nil
 	}
 	var all []string
 	for _, a := range slices.Sorted(maps.Keys(kinds)) {
-		all = append(all, a.Name())
+		all = append(all, string(a))
 	}
-	if meant := spelling.Nearest(name, slices.Values(append(all, string(LoseAnswer)))); meant != "" {
-		return "", fmt.Errorf("unknown fault %q; did you mean %s?", shorten(name), meant)
+	if meant := spelling.Nearest(name, slices.Values(all)); meant != "" {
+		return "", fmt.Errorf("unknown fault %q; did you mean %s?", phrase.Shorten(name, maxQuoted), meant)
 	}
-	return "", fmt.Errorf("unknown fault %q; the faults are %s", shorten(name), strings.Join(all, ", "))
+	return "", fmt.Errorf("unknown fault %q; the faults are %s", phrase.Shorten(name, maxQuoted), strings.Join(all, ", "))
 }
 
-// Sentence describes the fault rule in words, such as "the next Produce request loses its answer". For a rule that is
-// too complex for that, it returns the rule's text, with today's names of faults and errors.
+// Sentence describes the fault rule in words, such as "the next Produce request loses its response". For a rule that is
+// too complex for that, it returns the rule's text.
 func (r *Rule) Sentence() string {
 	does := kinds[r.Act].does
 	if does == "" || r.Nth > 1 || r.Times > 1 || r.Chance > 0 || r.Per != "all" {
-		return event.TodaysNames(r.String())
+		return r.String()
 	}
 	words := []string{"the next"}
 	if r.Times == 0 {
@@ -150,11 +160,5 @@ func (r *Rule) Sentence() string {
 	return strings.Join(append(words, does), " ")
 }
 
-// shorten returns s unchanged if it has at most 60 bytes, and otherwise its first 60 bytes and "...", for quoting in a message.
-func shorten(s string) string {
-	const limit = 60
-	if len(s) <= limit {
-		return s
-	}
-	return strings.ToValidUTF8(s[:limit], "") + "..."
-}
+// maxQuoted is how many bytes of its input an error quotes.
+const maxQuoted = 60

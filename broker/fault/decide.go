@@ -58,7 +58,7 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 		// The broker has acquired the records, so the fault would cost them a delivery that the rule does not ask for.
 		if !r.isSpent() {
 			r.missed.acquired = true
-			commits.Of(s).Targets.SeeEscape(commits.Rule{ID: r.ID, Act: r.Rule.Act.Name()})
+			commits.Of(s).Targets.SeeEscape(commits.Rule{ID: r.ID, Act: string(r.Rule.Act)})
 		}
 		return false
 	}
@@ -87,7 +87,7 @@ func (r *activeRule) isSpentFor(e *Event) bool {
 }
 
 // actsOnResponse reports whether the rule lets the broker execute a request before its fault.
-func (r *Rule) actsOnResponse() bool { return r.Act == LoseAnswer || r.At == "answer" }
+func (r *Rule) actsOnResponse() bool { return r.Act == LoseAnswer || r.At == "response" }
 
 // failsPartitions reports whether the rule gives an error only to the partitions of e that it selects.
 func (r *Rule) failsPartitions(e *Event) bool {

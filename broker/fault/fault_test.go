@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 func parse(t *testing.T, line string) Rule {
@@ -33,29 +35,32 @@ func TestFilesAcceptLoseResponse(t *testing.T) {
 func TestARuleIsReadAsItIsWritten(t *testing.T) {
 	for line, want := range map[string]string{
 		"drop":                                 "drop times=1",
-		"  lose-answer   api=produce ":         "lose-answer api=Produce times=1",
-		"lose-response then=hang":              "lose-answer times=1 then=hang",
-		"close at=response":                    "close times=1 at=answer",
-		"lose-answer api=Produce,endtxn":       "lose-answer api=Produce,EndTxn times=1",
+		"  lose-response   api=produce ":       "lose-response api=Produce times=1",
+		"lose-response then=hang":              "lose-response times=1 then=hang",
+		"close at=response":                    "close times=1 at=response",
+		"lose-response api=Produce,endtxn":     "lose-response api=Produce,EndTxn times=1",
 		`drop client="my app" topic=a*`:        `drop client="my app" topic=a* times=1`,
-		"delay for=2s at=answer times=all":     "delay times=all for=2s at=answer",
-		"error code=not_leader_or_follower":    "error times=1 code=NOT_LEADER_FOR_PARTITION",
-		"error code=6 nth=3 times=2":           "error nth=3 times=2 code=NOT_LEADER_FOR_PARTITION",
+		"delay for=2s at=response times=all":   "delay times=all for=2s at=response",
+		"error code=not_leader_or_follower":    "error times=1 code=NOT_LEADER_OR_FOLLOWER",
+		"error code=NOT_LEADER_FOR_PARTITION":  "error times=1 code=NOT_LEADER_OR_FOLLOWER",
+		"lose-answer":                          "lose-response times=1",
+		"close at=answer":                      "close times=1 at=response",
+		"error code=6 nth=3 times=2":           "error nth=3 times=2 code=NOT_LEADER_OR_FOLLOWER",
 		"drop api=AlterPartitionReassignments": "drop api=AlterPartitionAssignments times=1",
 		"drop api=AlterPartitionAssignments":   "drop api=AlterPartitionAssignments times=1",
 		"error code=not_coordinator":           "error times=1 code=NOT_COORDINATOR",
 		"duplicate after=1m pid=4001 seq=0":    "duplicate pid=4001 seq=0 times=1 after=1m0s",
 		"reorder behind=2 per=partition":       "reorder times=1 per=partition for=10s behind=2",
 		"drop then=hang chance=0.5 seed=7":     "drop times=all chance=0.5 seed=7 then=hang",
-		"close at=answer node=0 group=g":       "close group=g node=0 times=1 at=answer",
+		"close at=response node=0 group=g":     "close group=g node=0 times=1 at=response",
 		"hold-markers txid=pay-1 for=5s":       "hold-markers txid=pay-1 for=5s",
 		"clock by=60s":                         "clock by=1m0s",
 		"clock\tby=60s\t":                      "clock by=1m0s",
-		"kill api=EndTxn at=answer":            "kill api=EndTxn times=1 at=answer",
+		"kill api=EndTxn at=response":          "kill api=EndTxn times=1 at=response",
 		"fail-disk as=full node=2":             "fail-disk node=2 as=full",
 		"drop acknowledges=yes topic=t":        "drop topic=t acknowledges=yes times=1",
 		"hold idle=no api=Fetch,Produce":       "hold api=Fetch,Produce idle=no times=1",
-		"lose-response idle=no api=ShareFetch": "lose-answer api=ShareFetch idle=no times=1",
+		"lose-response idle=no api=ShareFetch": "lose-response api=ShareFetch idle=no times=1",
 		"drop idle=any":                        "drop times=1",
 		"drop acknowledges=any":                "drop times=1",
 	} {
@@ -73,11 +78,10 @@ func TestAWrongRuleIsToldWhatIsWanted(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                                     "the faults are bump-epoch, clock, close",
 		"lose":                                 `unknown fault "lose"; did you mean close?`,
-		"lose-respons":                         "did you mean lose-response?",
 		"close at=reply":                       "at must be request or response",
 		"latency 500ms":                        `unknown fault "latency"`,
 		"delay 500ms api=Produce":              `"500ms" must be key=value`,
-		"lose-anser":                           `unknown fault "lose-anser"; did you mean lose-answer?`,
+		"lose-respons":                         `unknown fault "lose-respons"; did you mean lose-response?`,
 		"drop api=Produze":                     "must be names of APIs",
 		"drop nth=0":                           "must be a number from 1 on",
 		"drop partition=-1":                    "must be a number from 0 on",
@@ -103,7 +107,7 @@ func TestAWrongRuleIsToldWhatIsWanted(t *testing.T) {
 		"slow-disk":                            "slow-disk needs by=",
 		"kill client=app":                      "client needs api=",
 		"kill nth=2":                           "happens at once",
-		"kill at=answer":                       "at needs api=",
+		"kill at=response":                     "at needs api=",
 		"expire":                               "expire needs txid=",
 		"drop idle=no":                         "idle=no needs api= with Fetch, ShareFetch or OffsetCommit, because no other request can be idle",
 		"kill idle=no":                         "idle=no needs api= with",
@@ -115,7 +119,7 @@ func TestAWrongRuleIsToldWhatIsWanted(t *testing.T) {
 		"drop " + strings.Repeat("x", MaxRule): "at most 4096 are allowed",
 	} {
 		if _, err := Parse(line); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q in it", shorten(line), err, want)
+			t.Errorf("%q: %v, want %q in it", phrase.Shorten(line, maxQuoted), err, want)
 		}
 	}
 }
@@ -183,7 +187,7 @@ func TestAFileIsLinesOrJSON(t *testing.T) {
 		strings.Repeat("#", MaxFile+1):                "at most 1048576 are allowed",
 	} {
 		if _, err := ParseFile([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q in it", shorten(file), err, want)
+			t.Errorf("%q: %v, want %q in it", phrase.Shorten(file, maxQuoted), err, want)
 		}
 	}
 }
@@ -418,9 +422,9 @@ func TestDescribeTakesAllRequests(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add(`lose-answer api=Produce,EndTxn client="my \"app" topic=a* nth=2 times=all per=client chance=0.25 seed=1 then=hang`)
+	f.Add(`lose-response api=Produce,EndTxn client="my \"app" topic=a* nth=2 times=all per=client chance=0.25 seed=1 then=hang`)
 	f.Add("reorder behind=3 for=2s partition=0 pid=9223372036854775807 seq=0 node=1 group=g txid=t")
-	f.Add("error code=NOT_LEADER_OR_FOLLOWER at=answer")
+	f.Add("error code=NOT_LEADER_OR_FOLLOWER at=response")
 	f.Fuzz(func(t *testing.T, line string) {
 		r, err := Parse(line)
 		if err != nil {
@@ -451,7 +455,7 @@ func FuzzParseFile(f *testing.F) {
 
 func TestARuleIsASentence(t *testing.T) {
 	for line, want := range map[string]string{
-		"lose-answer api=Produce":                  "the next Produce request loses its response",
+		"lose-response api=Produce":                "the next Produce request loses its response",
 		"error code=1 api=Fetch,Produce times=all": "each Fetch or Produce request gets an error",
 		"drop topic=orders partition=0":            "the next request with topic=orders with partition=0 does not reach the broker",
 		"drop api=Produce nth=2":                   "drop api=Produce nth=2 times=1",
@@ -464,5 +468,25 @@ func TestARuleIsASentence(t *testing.T) {
 		if got := rule.Sentence(); got != want {
 			t.Errorf("%s: got %q, want %q", line, got, want)
 		}
+	}
+}
+
+// A program may build a Rule itself, with either spelling of a saved rule.
+func TestAddKeepsTheMeaningOfARuleThatWasNotParsed(t *testing.T) {
+	for want, rule := range map[string]Rule{
+		"close at=response": {Act: Close, At: "answer"},
+		"delay at=response": {Act: Delay, At: "response"},
+		"lose-response at=": {Act: "lose-answer"},
+	} {
+		var s Set
+		if _, err := s.Add(rule); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.List()[0].Rule; string(got.Act)+" at="+got.At != want {
+			t.Errorf("%+v, want %s", got, want)
+		}
+	}
+	if _, err := new(Set).Add(Rule{Act: Close, At: "reply"}); err == nil || !strings.Contains(err.Error(), "request or response") {
+		t.Errorf("At=reply: %v, want an error with the valid values", err)
 	}
 }

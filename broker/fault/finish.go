@@ -4,8 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // Finish ends the rule id at the end of the test that added it. It removes the rule, cuts its delays short, and waits
@@ -15,7 +16,7 @@ import (
 func (s *Set) Finish(ctx context.Context, id string) error {
 	r, wasActive := s.end(id)
 	if r == nil {
-		return fmt.Errorf("rule %q: %w", shorten(id), ErrNoRule)
+		return fmt.Errorf("rule %q: %w", phrase.Shorten(id, maxQuoted), ErrNoRule)
 	}
 	for {
 		s.mu.Lock()
@@ -28,7 +29,7 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			return fmt.Errorf("the fault %q has not ended yet: %w", r.Rule.text(), ctx.Err())
+			return fmt.Errorf("the fault %q has not ended yet: %w", r.Rule, ctx.Err())
 		}
 	}
 }
@@ -64,7 +65,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	var reason string
 	switch happened := r.Hits - r.failed; {
 	case happened > 0 && happened < r.Rule.Times && r.Rule.Chance == 0:
-		return fmt.Errorf("the fault %q happened only %d of %d times. For any number of times, write times=all", r.Rule.text(), happened, r.Rule.Times)
+		return fmt.Errorf("the fault %q happened only %d of %d times. For any number of times, write times=all", r.Rule, happened, r.Rule.Times)
 	case happened > 0:
 		return nil
 	case r.failed > 0:
@@ -79,7 +80,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	default:
 		reason = "no request matched the rule. " + r.missed.reason(&r.Rule)
 	}
-	return fmt.Errorf("the fault %q never happened: %s", r.Rule.text(), reason)
+	return fmt.Errorf("the fault %q never happened: %s", r.Rule, reason)
 }
 
 // Finished returns a channel that is closed when Set.Finish or Set.End ends the rule of h. A fault that waits for a time stops
@@ -105,10 +106,4 @@ func (h *Hit) HoldBack() (executed func()) {
 	}
 	add(1)
 	return sync.OnceFunc(func() { add(-1) })
-}
-
-// text returns the line of r in the spelling of the manual.
-func (r Rule) text() string {
-	keys := strings.TrimPrefix(r.String(), string(r.Act))
-	return r.Act.Name() + strings.Replace(keys, " at=answer", " at=response", 1)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/decision"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/textfile"
 )
 
@@ -53,7 +54,7 @@ func ParseMatch(line string) (Match, error) {
 	}
 	for _, p := range pairs {
 		if !slices.Contains(matching, p[0]) {
-			return Match{}, fmt.Errorf("unknown key %q; the keys are %s", shorten(p[0]), strings.Join(matching, ", "))
+			return Match{}, fmt.Errorf("unknown key %q; the keys are %s", phrase.Shorten(p[0], maxQuoted), strings.Join(matching, ", "))
 		}
 	}
 	r, err := build(Drop, pairs)
@@ -76,7 +77,7 @@ func pairsOf(rest string) (pairs [][2]string, err error) {
 		name, value, found := strings.Cut(rest, "=")
 		if !found || strings.ContainsAny(name, " \t\"") {
 			word, _ := cutWord(rest)
-			return nil, fmt.Errorf("%q must be key=value", shorten(word))
+			return nil, fmt.Errorf("%q must be key=value", phrase.Shorten(word, maxQuoted))
 		}
 		if value, rest, err = valueOf(value); err != nil {
 			return nil, fmt.Errorf("%s=%w", name, err)
@@ -102,11 +103,11 @@ func valueOf(s string) (value, rest string, err error) {
 	}
 	quoted, err := strconv.QuotedPrefix(s)
 	if err != nil {
-		return "", "", fmt.Errorf("%s: the closing quote is missing, or an escape is not valid", shorten(s))
+		return "", "", fmt.Errorf("%s: the closing quote is missing, or an escape is not valid", phrase.Shorten(s, maxQuoted))
 	}
 	rest = s[len(quoted):]
 	if rest != "" && rest[0] != ' ' && rest[0] != '\t' {
-		return "", "", fmt.Errorf("put a space between %s and %q", shorten(quoted), shorten(rest))
+		return "", "", fmt.Errorf("put a space between %s and %q", phrase.Shorten(quoted, maxQuoted), phrase.Shorten(rest, maxQuoted))
 	}
 	value, err = strconv.Unquote(quoted)
 	return value, rest, err
@@ -191,7 +192,7 @@ func parseObject(o map[string]any) (Rule, error) {
 		case json.Number:
 			pairs = append(pairs, [2]string{name, v.String()})
 		default:
-			return Rule{}, fmt.Errorf("%q must be a string or a number, not %s", shorten(name), describeJSON(value))
+			return Rule{}, fmt.Errorf("%q must be a string or a number, not %s", phrase.Shorten(name, maxQuoted), describeJSON(value))
 		}
 	}
 	act, err := actOf(actName)
@@ -225,14 +226,14 @@ func build(act Act, pairs [][2]string) (Rule, error) {
 func (r *Rule) set(name, value string) error {
 	at := slices.IndexFunc(keys[:], func(k key) bool { return k.name == name })
 	if at < 0 {
-		return fmt.Errorf("unknown key %q; the keys are %s", shorten(name), strings.Join(r.allowedKeys(), ", "))
+		return fmt.Errorf("unknown key %q; the keys are %s", phrase.Shorten(name, maxQuoted), strings.Join(r.allowedKeys(), ", "))
 	}
 	k := &keys[at]
 	if !k.anywhere && !slices.Contains(kinds[r.Act].keys, name) {
-		return fmt.Errorf("%s has no effect on %s; its keys are %s", name, r.Act.Name(), strings.Join(r.allowedKeys(), ", "))
+		return fmt.Errorf("%s has no effect on %s; its keys are %s", name, r.Act, strings.Join(r.allowedKeys(), ", "))
 	}
 	if len(value) > MaxRule || !k.set(r, value) {
-		return fmt.Errorf("%s must be %s, not %s", name, k.want, strconv.Quote(shorten(value)))
+		return fmt.Errorf("%s must be %s, not %s", name, k.want, strconv.Quote(phrase.Shorten(value, maxQuoted)))
 	}
 	return nil
 }
@@ -275,7 +276,7 @@ func (r *Rule) checkRequired(given map[string]bool) error {
 	case (r.Act == BumpEpoch || r.Act == Expire) && r.AtOnce() && r.Match.Transactional == "":
 		return fmt.Errorf("%s needs txid=, a transactional id, or api= for that of a request", r.Act)
 	case (r.Act == BumpEpoch || r.Act == Expire) && r.AtOnce() && strings.Contains(r.Match.Transactional, "*"):
-		return fmt.Errorf("txid=%s must be one whole name: without api= %s happens at once", shorten(r.Match.Transactional), r.Act)
+		return fmt.Errorf("txid=%s must be one whole name: without api= %s happens at once", phrase.Shorten(r.Match.Transactional, maxQuoted), r.Act)
 	case given["seed"] && !given["chance"]:
 		return errors.New("seed needs chance=, such as chance=0.1")
 	}

@@ -39,7 +39,7 @@ func (r *Rule) checkRegistry() error {
 	switch {
 	case r.Act == UnknownID && !r.OfRegistry(), r.OfRegistry() && len(r.Match.APIs) > 1:
 		return fmt.Errorf("%s needs a rule of its own for api=%s", r.Act, registryName)
-	case r.OfRegistry() && !slices.Contains(ofRegistry, r.Act), r.OfRegistry() && r.At == "answer":
+	case r.OfRegistry() && !slices.Contains(ofRegistry, r.Act), r.OfRegistry() && r.At == "response":
 		return fmt.Errorf("api=%s supports only the faults %v, before the registry gets the request", registryName, ofRegistry)
 	}
 	return nil

@@ -33,7 +33,7 @@ type Rule struct {
 	For    time.Duration // Delay: the delay; Reorder: the limit; lasting faults: the duration, or 0 until the rule is removed
 	After  time.Duration // Duplicate: the delay after the response
 	By     time.Duration // Clock, SlowDisk
-	At     string        // Delay, Close, Error and faults of brokers: "request" or "answer"
+	At     string        // Delay, Close, Error and faults of brokers: "request" or "response"
 	As     string        // FailDisk: "broken" or "full"
 	Then   string        // Drop, LoseAnswer: "close" the connection, or let it "hang"
 	Behind int64         // Reorder: how many requests must overtake it
@@ -246,12 +246,12 @@ func durationKey(name string, at func(*Rule) *time.Duration) key {
 	})
 }
 
-// parseAt returns the value of Rule.At for text. A rule may write "response" for "answer".
+// parseAt returns the value of Rule.At for text.
 func parseAt(text string) (string, bool) {
-	if text == "response" {
-		return "answer", true
+	if text == savedAtResponse {
+		return "response", true
 	}
-	return text, text == "request" || text == "answer"
+	return text, text == "request" || text == "response"
 }
 
 func parseChance(text string) (float64, bool) {
@@ -329,11 +329,9 @@ func (r *Rule) setCode(text string) bool {
 
 // codeOf returns the Kafka error code with the given name, ignoring case, or 0 if there is none.
 func codeOf(name string) int64 {
-	if strings.EqualFold(name, "NOT_LEADER_OR_FOLLOWER") { // Kafka's name since 2.6, which kerr does not know
-		return int64(kerr.NotLeaderForPartition.Code)
-	}
+	name = apiname.InErrorText(strings.ToUpper(name))
 	for code := int64(-1); code < 1000; code++ {
-		if e := kerr.TypedErrorForCode(int16(code)); e != nil && strings.EqualFold(e.Message, name) {
+		if code != 0 && apiname.OfError(int16(code)) == name {
 			return code
 		}
 	}
@@ -341,8 +339,8 @@ func codeOf(name string) int64 {
 }
 
 func (r *Rule) code() string {
-	if e := kerr.TypedErrorForCode(r.Code); e != nil {
-		return e.Message
+	if r.Code == 0 {
+		return ""
 	}
-	return ""
+	return apiname.OfError(r.Code)
 }

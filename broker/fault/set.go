@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -125,8 +126,17 @@ func (s *Set) Tell(r *event.Ring) {
 }
 
 // Add activates a fault rule and returns its ID. A finished rule stays in the set, so that the faults it triggered can
-// be queried, until its place is needed. Add returns an error if the set has MaxRules unfinished rules.
+// be queried, until its place is needed. Add returns an error if the set has MaxRules unfinished rules,
+// or if r.At is not valid.
 func (s *Set) Add(r Rule) (string, error) {
+	r.Act = r.Act.respelled()
+	if r.At != "" {
+		at, ok := parseAt(r.At)
+		if !ok {
+			return "", fmt.Errorf("the field At of a rule must be request or response, not %q", phrase.Shorten(r.At, maxQuoted))
+		}
+		r.At = at
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.rules) >= MaxRules {
@@ -193,7 +203,7 @@ func (s *Set) Remove(id string) error {
 	defer s.mu.Unlock()
 	at := s.findLocked(id)
 	if at < 0 {
-		return fmt.Errorf("rule %q: %w", shorten(id), ErrNoRule)
+		return fmt.Errorf("rule %q: %w", phrase.Shorten(id, maxQuoted), ErrNoRule)
 	}
 	s.removeLocked(at)
 	return nil
@@ -221,7 +231,7 @@ func (s *Set) Next(id string) error {
 	defer s.mu.Unlock()
 	at := s.findLocked(id)
 	if at < 0 {
-		return fmt.Errorf("rule %q: %w", shorten(id), ErrNoRule)
+		return fmt.Errorf("rule %q: %w", phrase.Shorten(id, maxQuoted), ErrNoRule)
 	}
 	r := s.rules[at]
 	if len(r.last) == 0 {
@@ -302,7 +312,7 @@ func (s *Set) Wait(ctx context.Context, id string, n int64) error {
 		at := s.findLocked(id)
 		if at < 0 {
 			s.mu.Unlock()
-			return fmt.Errorf("rule %q: %w", shorten(id), ErrNoRule)
+			return fmt.Errorf("rule %q: %w", phrase.Shorten(id, maxQuoted), ErrNoRule)
 		}
 		hits, moved := s.rules[at].Hits, s.changedLocked()
 		s.mu.Unlock()

@@ -25,7 +25,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		e.hit.Action = event.NoResponse
 	}
 	if rule.Act.Apart() {
-		if rule.At == "answer" && answered {
+		if rule.At == "response" && answered {
 			return s.forward(ctx, e, frame, true)
 		}
 		s.p.applyBrokerFault(ctx, e.takeHit())
@@ -38,7 +38,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		return s.enqueue(ctx, e)
 	case fault.LoseAnswer, fault.Close:
 		e.ends = true
-		if answered && (rule.Act == fault.LoseAnswer || rule.At == "answer") {
+		if answered && (rule.Act == fault.LoseAnswer || rule.At == "response") {
 			return s.forward(ctx, e, frame, true)
 		}
 		e.silent, e.sent = true, make(chan error, 1)
@@ -46,7 +46,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 		e.sent <- err
 		return err
 	case fault.Delay, fault.Reorder, fault.Hold:
-		if rule.Act == fault.Delay && rule.At == "answer" && answered {
+		if rule.Act == fault.Delay && rule.At == "response" && answered {
 			return s.forward(ctx, e, frame, true)
 		}
 		s.p.withhold(e.hit, event.Delayed, request)
@@ -273,11 +273,11 @@ func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bo
 	if err != nil {
 		return "", err
 	}
-	return "sent again; the broker answered " + outcomeOf(response), nil
+	return "sent again; the broker responded with " + outcomeOf(response), nil
 }
 
 // injectError carries out an Error rule: it queues an error response instead of forwarding the request or, with
-// at=answer, forwards it so that the broker's response gets the error. If answered is false, meaning that no response
+// at=response, forwards it so that the broker's response gets the error. If answered is false, meaning that no response
 // is expected, it has the connection closed.
 func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
@@ -285,20 +285,20 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 	if !decision.IsSessionError(e.request.Key, rule.Code) {
 		e.hit.Rejected = s.p.namesOf(places)
 	}
-	if rule.At != "answer" {
+	if rule.At != "response" {
 		s.p.withhold(e.hit, event.Dropped, request)
 	}
 	switch {
 	case !answered: // a broker can reject a Produce with acks=0 only by disconnecting
 		e.ends, e.silent = true, true
-		if rule.At == "answer" {
+		if rule.At == "response" {
 			if _, err := s.upstream.Write(frame); err != nil {
 				s.abandon(e)
 				return err
 			}
 		}
 		return s.enqueue(ctx, e)
-	case rule.At == "answer":
+	case rule.At == "response":
 		needsResult := request.Key() == kmsg.JoinGroup.Int16() && rule.Code == kerr.MemberIDRequired.Code // this error gives the member its id
 		if e.refusal = refusalOf(request, rule.Code); !needsResult && !listsResults(e.request.Key) {
 			if response, err := errorResponse(request, rule.Code); err == nil { // otherwise the broker's response may have a field for it

@@ -49,18 +49,18 @@ func (s *stand) ready(opts ...kgo.Opt) *kgo.Client {
 
 func TestActsOnARequest(t *testing.T) {
 	stored := map[string]string{
-		"drop":                   "first a b",
-		"close":                  "", // it is undefined whether the broker stores the record
-		"close at=answer":        "first a a b",
-		"lose-answer":            "first a a b",
-		"delay for=1s":           "first a b",
-		"delay for=1s at=answer": "first a b",
-		"duplicate":              "first a a b",
-		"error code=6":           "first a b",
-		"error code=6 at=answer": "first a a b",
-		"reorder for=1s":         "first a b",
-		"drop then=hang":         "first a b",
-		"lose-answer then=hang":  "first a a b",
+		"drop":                     "first a b",
+		"close":                    "", // it is undefined whether the broker stores the record
+		"close at=response":        "first a a b",
+		"lose-response":            "first a a b",
+		"delay for=1s":             "first a b",
+		"delay for=1s at=response": "first a b",
+		"duplicate":                "first a a b",
+		"error code=6":             "first a b",
+		"error code=6 at=response": "first a a b",
+		"reorder for=1s":           "first a b",
+		"drop then=hang":           "first a b",
+		"lose-response then=hang":  "first a a b",
 	}
 	var outcomes strings.Builder
 	for _, line := range slices.Sorted(maps.Keys(stored)) {

@@ -63,10 +63,10 @@ func (l lasting) Do(_ context.Context, r fault.Rule, e fault.Event) (string, End
 // immediately, on a request or on its response.
 func TestWhatIsDoneApartLasts(t *testing.T) {
 	for line, want := range map[string]string{
-		"pause for=1s":                      "pause , ended, produced",
-		"pause for=1h":                      "pause , produced, ended", // when the rule is removed
-		"kill api=Produce for=1s":           "kill Produce, produced, ended",
-		"kill api=Produce at=answer for=1s": "kill Produce, produced, ended",
+		"pause for=1s":                        "pause , ended, produced",
+		"pause for=1h":                        "pause , produced, ended", // when the rule is removed
+		"kill api=Produce for=1s":             "kill Produce, produced, ended",
+		"kill api=Produce at=response for=1s": "kill Produce, produced, ended",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, inside := newStand(t), lasting{make(chan string, 9)}

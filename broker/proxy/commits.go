@@ -82,7 +82,7 @@ func (p *Proxy) beginWrite(e *exchange) (executed func()) {
 	switch rule := e.hit.Rule; {
 	case rule.Act == fault.Duplicate:
 		w.Due, w.Copied, w.Repeated = w.Due.Add(rule.After), w.ProducerID < 0, w.ProducerID >= 0
-	case rule.Act == fault.Hold, rule.Act == fault.Delay && rule.At != "answer":
+	case rule.Act == fault.Hold, rule.Act == fault.Delay && rule.At != "response":
 		w.Due = w.Due.Add(cmp.Or(rule.For, indefinitely))
 	case rule.Act != fault.Reorder: // which ends with the retry
 		return nil

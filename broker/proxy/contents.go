@@ -95,7 +95,7 @@ func (e *exchange) contentOf(hit *fault.Hit) commits.Content {
 		return content
 	case e.decision.Stage == decision.Delivery, !needsRecords(hit):
 		return commits.Work
-	case rule.At == "answer", rule.Act == fault.Duplicate, rule.Act == fault.LoseAnswer && rule.Then != "hang":
+	case rule.At == "response", rule.Act == fault.Duplicate, rule.Act == fault.LoseAnswer && rule.Then != "hang":
 		return 0
 	case key == kmsg.ShareFetch && rule.Act != fault.LoseAnswer:
 		return commits.UnseenAcquired
@@ -120,5 +120,5 @@ func (p *Proxy) seeRecords(hit *fault.Hit, delivered []fault.Part) {
 }
 
 func (p *Proxy) seeContent(hit *fault.Hit, content commits.Content) {
-	commits.Of(p.faults).Targets.SeeContent(commits.Rule{ID: hit.RuleID, Act: hit.Act.Name()}, content)
+	commits.Of(p.faults).Targets.SeeContent(commits.Rule{ID: hit.RuleID, Act: string(hit.Act)}, content)
 }

@@ -265,7 +265,7 @@ func TestMonitorShowsWhatPasses(t *testing.T) {
 	ask(t, p, 3, "hidden")
 	ask(t, p, 3, "shown")
 	lines := json.NewDecoder(response.Body)
-	for _, direction := range []string{"request", "answer"} {
+	for _, direction := range []string{"request", "response"} {
 		var told Told
 		if err := lines.Decode(&told); err != nil {
 			t.Fatal(err)

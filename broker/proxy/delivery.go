@@ -139,7 +139,7 @@ func (s *session) applyDeliveryFault(ctx context.Context, e *exchange, frame []b
 	if rule.Act == fault.Drop || rule.Act == fault.LoseAnswer {
 		s.endedBy.Store(&e.hit.RuleID)
 	}
-	switch atRequest := rule.At != "answer"; {
+	switch atRequest := rule.At != "response"; {
 	case rule.Act == fault.Drop, rule.Act == fault.Close && atRequest:
 		return s.closeClient(ctx, e, "the broker had served it already, so its response with records was discarded")
 	case rule.Act == fault.Kill && atRequest:

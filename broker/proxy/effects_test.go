@@ -96,7 +96,7 @@ func effectCases(api kmsg.Key, form string, skipsIdle bool) (all []effectCase) {
 
 func (c effectCase) selectsPartition() bool { return c.key == "topic" || c.key == "partition" }
 func (c effectCase) hasRecords() bool       { return c.api == kmsg.Produce || c.api == kmsg.Fetch }
-func (c effectCase) is(act fault.Act) bool  { return strings.HasPrefix(c.form, act.Name()) }
+func (c effectCase) is(act fault.Act) bool  { return strings.HasPrefix(c.form, string(act)) }
 
 // spares reports whether the fault must leave the partition p alone.
 func (c effectCase) spares(p partition) bool {

@@ -29,7 +29,7 @@ func Example() {
 		fmt.Println(err)
 		return
 	}
-	rule, err := fault.Parse("lose-answer api=Produce topic=orders")
+	rule, err := fault.Parse("lose-response api=Produce topic=orders")
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -57,6 +57,6 @@ func Example() {
 	fmt.Println(p.Close(), b.Close(ctx))
 	// Output:
 	// acknowledged at offset 1 <nil>
-	// lose-answer Produce
+	// lose-response Produce
 	// <nil> <nil>
 }

@@ -42,12 +42,12 @@ func TestTheEndOfARuleFailsUnlessItsFaultHappened(t *testing.T) {
 		cleared bool   // as by a reset, after the record was written
 		reason  string // empty if the fault happened
 	}{
-		{"lose-answer api=Produce topic=orders", false, ""},
-		{"lose-answer api=Produce topic=orders", true, ""},
+		{"lose-response api=Produce topic=orders", false, ""},
+		{"lose-response api=Produce topic=orders", true, ""},
 		{"duplicate api=Produce", false, ""},
-		{"lose-answer api=Produce topic=odrers", false, "no request matched the rule"},
-		{"lose-answer api=Produce nth=2", false, "the rule matched 1 of the requests"},
-		{"lose-answer api=EndTxn", true, "A reset removes all rules"},
+		{"lose-response api=Produce topic=odrers", false, "no request matched the rule"},
+		{"lose-response api=Produce nth=2", false, "the rule matched 1 of the requests"},
+		{"lose-response api=EndTxn", true, "A reset removes all rules"},
 		{"drop api=Produce times=all chance=0.000001 seed=1", false, "selected none"},
 		{"delay api=Produce for=1ms times=3", false, "happened only 1 of 3 times"},
 		{"delay api=Produce for=1ms times=all", false, ""},
@@ -78,7 +78,7 @@ func TestTheEndOfARuleFailsUnlessItsFaultHappened(t *testing.T) {
 }
 
 func TestTheEndOfARuleReleasesItsRequests(t *testing.T) {
-	for _, rule := range []string{"delay for=5s", "delay for=5s at=answer", "reorder for=5s", "hold"} {
+	for _, rule := range []string{"delay for=5s", "delay for=5s at=response", "reorder for=5s", "hold"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
 			client, id := s.ready(kgo.ProducerLinger(0)), s.rule(rule+" api=Produce")
@@ -96,7 +96,7 @@ func TestTheEndOfARuleReleasesItsRequests(t *testing.T) {
 }
 
 func TestAFaultIsNotCountedIfItsClientLeavesFirst(t *testing.T) {
-	for _, rule := range []string{"error code=NOT_LEADER_OR_FOLLOWER at=answer", "duplicate", "lose-answer"} {
+	for _, rule := range []string{"error code=NOT_LEADER_OR_FOLLOWER at=response", "duplicate", "lose-response"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
 			s.ready()
@@ -112,7 +112,7 @@ func TestAFaultIsNotCountedIfItsClientLeavesFirst(t *testing.T) {
 }
 
 func TestFaultsOfTheResponseWithoutAcks(t *testing.T) {
-	for rule, happens := range map[string]bool{"lose-answer": false, "error code=NOT_ENOUGH_REPLICAS at=answer": true} {
+	for rule, happens := range map[string]bool{"lose-response": false, "error code=NOT_ENOUGH_REPLICAS at=response": true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
 			client := s.ready(kgo.RequiredAcks(kgo.NoAck()))

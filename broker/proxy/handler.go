@@ -164,9 +164,9 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	default:
 		if hits := h.faults.Hits(id); !early && len(hits) > 0 && slices.Contains(outages, hits[0].Act) {
 			if _, last := commits.Of(h.faults).Progress.Steps(); unused {
-				w.Header().Add("Oncelog-Note", fmt.Sprintf("rule %s (%s) has tested nothing: %s", id, hits[0].Act.Name(), noClient))
+				w.Header().Add("Oncelog-Note", fmt.Sprintf("rule %s (%s) has tested nothing: %s", id, hits[0].Act, noClient))
 			} else if last.Before(hits[0].At) {
-				note := fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, hits[0].Act.Name(), commits.NoProgress)
+				note := fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, hits[0].Act, commits.NoProgress)
 				w.Header().Add("Oncelog-Note", note)
 			}
 		}

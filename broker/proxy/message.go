@@ -9,7 +9,6 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/wire"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A Told is a decoded request or response, without secrets, as monitors receive it.
@@ -48,7 +47,7 @@ func (w *Watcher) Next(ctx context.Context) (Told, error) {
 func (t *Told) Line() string {
 	var b strings.Builder
 	arrow := "->"
-	if t.Direction == "answer" {
+	if t.Direction == "response" {
 		arrow = "<-"
 	}
 	fmt.Fprintf(&b, "%s #%d %s %s node %d  %s", t.Time.Format("15:04:05.000"), t.Conn, t.ClientID, arrow, t.Node, t.What())
@@ -61,7 +60,7 @@ func (t *Told) Line() string {
 	fmt.Fprintf(&b, "  %d bytes", t.Bytes)
 	for _, note := range []string{t.Problem, t.Fault} {
 		if note != "" {
-			b.WriteString("  ! " + event.TodaysNames(note))
+			b.WriteString("  ! " + note)
 		}
 	}
 	if t.Missed > 0 {

@@ -76,7 +76,7 @@ func withoutCreation(request *kmsg.MetadataRequest, rejections []rejection) (req
 	selected.Topics, selected.AllowAutoTopicCreation = nil, false
 	for _, r := range rejections {
 		for _, at := range r.places {
-			if withheld[at] = r.hit.Rule.At != "answer"; withheld[at] {
+			if withheld[at] = r.hit.Rule.At != "response"; withheld[at] {
 				selected.Topics = append(selected.Topics, kmsg.MetadataRequestTopic{Topic: &at.topic})
 			}
 		}
@@ -200,7 +200,7 @@ func (l *lookup) finish(hit *fault.Hit, rejected, served []string) {
 	}
 	names, code := someOf(rejected, len(rejected)), wire.CodeName(hit.Rule.Code)
 	outcome := fmt.Sprintf("rejected %s with %s", names, code)
-	if hit.Delivered = event.Replaced; hit.Rule.At == "answer" {
+	if hit.Delivered = event.Replaced; hit.Rule.At == "response" {
 		outcome = fmt.Sprintf("replaced the broker's response for %s with %s", names, code)
 	} else {
 		hit.Forwarded = event.Dropped // as for the partitions of a Produce request, this describes only the rejected topics

@@ -168,6 +168,6 @@ func TestAClientFallsBackAfterAnUnsupportedVersionOfApiVersions(t *testing.T) {
 	inShop(t, "one error", func(s *shop, _ *rawConn) {
 		id := s.rule("error api=ApiVersions code=" + kerr.UnsupportedVersion.Message)
 		s.produce(s.client(kgo.RequestRetries(0)), "a")
-		s.want("outcome", s.outcome(id), "answered UNSUPPORTED_VERSION")
+		s.want("outcome", s.outcome(id), "responded with UNSUPPORTED_VERSION")
 	})
 }

@@ -139,19 +139,19 @@ var meanings = []struct {
 	isTrue       func(o *observation, words []string) bool
 }{
 	{"drop", `dropped before it reached the broker`, true, func(o *observation, _ []string) bool { return o.lost(0) }},
-	{"close", `sent to the broker, without waiting for the answer`, true, func(o *observation, _ []string) bool { return o.lost(1) }},
-	{"lose-response close", `the broker answered (.*), but (the answer was lost|only half of the answer was sent)`, true,
+	{"close", `sent to the broker, without waiting for the response`, true, func(o *observation, _ []string) bool { return o.lost(1) }},
+	{"lose-response close", `the broker responded with (.*), but (the response was lost|only half of the response was sent)`, true,
 		func(o *observation, words []string) bool { return o.lost(1) && o.answered(0, words[0]) }},
-	{"duplicate", `sent again; the broker answered (.*)`, true,
+	{"duplicate", `sent again; the broker responded with (.*)`, true,
 		func(o *observation, words []string) bool { return o.passed(2) && o.answered(1, words[0]) }},
 	{"delay hold", `delayed by 20ms|held`, true, func(o *observation, _ []string) bool { return o.passed(1) && o.took >= faultTime }},
-	{"delay", `the broker answered (.*), which was delayed by 20ms`, true,
+	{"delay", `the broker responded with (.*), which was delayed by 20ms`, true,
 		func(o *observation, words []string) bool {
 			return o.passed(1) && o.answered(0, words[0]) && o.took >= faultTime
 		}},
 	{"reorder", `no other request overtook it within 20ms`, false, func(o *observation, _ []string) bool { return o.passed(1) }},
-	{"error", `answered (\w+)`, true, func(o *observation, words []string) bool { return o.requests == 0 && o.failed(words[0]) }},
-	{"error", `the broker answered (.*), which was made (\w+)`, true,
+	{"error", `responded with (\w+)`, true, func(o *observation, words []string) bool { return o.requests == 0 && o.failed(words[0]) }},
+	{"error", `the broker responded with (.*), which was replaced with (\w+)`, true,
 		func(o *observation, words []string) bool {
 			return o.requests == 1 && o.answered(0, words[0]) && o.failed(words[1])
 		}},
@@ -179,7 +179,7 @@ var outcomeTexts = sync.OnceValue(func() (all []*regexp.Regexp) {
 func (o *observation) isTruthful() bool {
 	for i, m := range meanings {
 		if words := outcomeTexts()[i].FindStringSubmatch(o.outcome); words != nil {
-			return slices.Contains(strings.Fields(m.faults), o.rule.Act.Name()) && o.happened == m.happened && m.isTrue(o, words[1:])
+			return slices.Contains(strings.Fields(m.faults), string(o.rule.Act)) && o.happened == m.happened && m.isTrue(o, words[1:])
 		}
 	}
 	return false

@@ -41,7 +41,7 @@ func (s *session) rejectPartitions(ctx context.Context, e *exchange, request kms
 		return s.forwardRemainder(ctx, e, request.(*kmsg.ProduceRequest), frame, answered)
 	}
 	// The broker gets all partitions, so that its session stays equal to the client's. But an error does not wait for records.
-	if slices.ContainsFunc(e.rejections, func(r rejection) bool { return r.hit.Rule.At != "answer" }) {
+	if slices.ContainsFunc(e.rejections, func(r rejection) bool { return r.hit.Rule.At != "response" }) {
 		fetch.MaxWaitMillis = 0
 		frame = e.reframe(frame, fetch)
 	}
@@ -82,7 +82,7 @@ func (e *exchange) missRejections(outcome func(*fault.Hit) string) {
 // forwardRemainder forwards a Produce request without the batches that e.rejections keep from the broker.
 func (s *session) forwardRemainder(ctx context.Context, e *exchange, request *kmsg.ProduceRequest, frame []byte, answered bool) (err error) {
 	for _, r := range e.rejections {
-		if r.hit.Rule.At != "answer" {
+		if r.hit.Rule.At != "response" {
 			s.p.withhold(r.hit, event.Dropped, extractBatches(request, r.places))
 		}
 	}

@@ -193,7 +193,7 @@ func TestALostAnswerDoublesWithoutIdempotenceOnly(t *testing.T) {
 		for range 20 {
 			synctest.Test(t, func(t *testing.T) {
 				s := newStand(t)
-				id := s.rule("lose-answer api=Produce topic=orders")
+				id := s.rule("lose-response api=Produce topic=orders")
 				var opts []kgo.Opt
 				if !idempotent {
 					opts = append(opts, kgo.DisableIdempotentWrite())

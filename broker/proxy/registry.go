@@ -45,14 +45,14 @@ func applyToRegistry(w http.ResponseWriter, r *http.Request, hit *fault.Hit, reg
 		}
 		return true
 	case fault.UnknownID:
-		hit.Done("answered that the schema does not exist")
+		hit.Done("responded that the schema does not exist")
 		w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 		w.WriteHeader(http.StatusNotFound)
 		_, _ = io.WriteString(w, `{"error_code":40403,"message":"Schema not found"}`) // the client has gone if this fails
 		return false
 	case fault.LoseAnswer:
 		registry.ServeHTTP(discardWriter{http.Header{}}, r)
-		hit.Done("the answer is lost")
+		hit.Done("the response is lost")
 	default:
 		hit.Done("the request is lost")
 	}

@@ -55,7 +55,7 @@ func TestFaultsOfARegistry(t *testing.T) {
 		{"/subjects", "drop", "stored", true, 0}, // without api=, a rule is for brokers
 		{"/subjects", "drop api=SchemaRegistry", "closed", false, 0},
 		{"/subjects", "drop api=SchemaRegistry then=hang", "closed", false, time.Minute},
-		{"/subjects", "lose-answer api=SchemaRegistry", "closed", true, 0},
+		{"/subjects", "lose-response api=SchemaRegistry", "closed", true, 0},
 		{"/subjects", "delay api=SchemaRegistry for=2s", "stored", true, 2 * time.Second},
 		{"/subjects", "hold api=SchemaRegistry for=3s", "stored", true, 3 * time.Second},
 		{"/subjects", "unknown-id", "stored", true, 0}, // the request is not for an id
@@ -77,7 +77,7 @@ func TestFaultsOfARegistry(t *testing.T) {
 func TestWrongRulesForARegistry(t *testing.T) {
 	for _, rule := range []string{
 		"error api=SchemaRegistry code=NOT_LEADER_OR_FOLLOWER", "drop api=SchemaRegistry,Produce", "unknown-id api=Produce",
-		"delay api=SchemaRegistry for=1s at=answer",
+		"delay api=SchemaRegistry for=1s at=response",
 	} {
 		if parsed, err := fault.Parse(rule); err == nil {
 			t.Errorf("%q is accepted: %v", rule, parsed)

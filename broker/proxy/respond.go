@@ -27,7 +27,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 		s.notifyWatchers(e, e.local, nil)
 		if e.hit != nil {
 			e.hit.Delivered = event.Replaced
-			e.hit.Done("answered " + wire.CodeName(e.hit.Rule.Code))
+			e.hit.Done("responded with " + wire.CodeName(e.hit.Rule.Code))
 		}
 		s.p.countResponse(e)
 		return nil
@@ -41,8 +41,8 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 		}
 	}
 	outcome := "dropped before it reached the broker"
-	if rule := e.hit.Rule; rule.Act == fault.Close || rule.Act == fault.LoseAnswer || rule.At == "answer" {
-		outcome = "sent to the broker, without waiting for the answer"
+	if rule := e.hit.Rule; rule.Act == fault.Close || rule.Act == fault.LoseAnswer || rule.At == "response" {
+		outcome = "sent to the broker, without waiting for the response"
 	}
 	return s.closeClient(ctx, e, outcome)
 }
@@ -142,13 +142,13 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 	if err != nil {
 		return err
 	}
-	outcome := "the broker answered " + outcomeOf(response)
+	outcome := "the broker responded with " + outcomeOf(response)
 	switch rule := e.hit.Rule; rule.Act {
 	case fault.LoseAnswer:
-		return s.closeClient(ctx, e, outcome+", but the answer was lost")
+		return s.closeClient(ctx, e, outcome+", but the response was lost")
 	case fault.Close:
 		_, err := client.Write(frame[:len(frame)/2])
-		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the answer was sent"), err)
+		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the response was sent"), err)
 	case fault.Delay:
 		delayed, err := delay(ctx, e.hit)
 		if err != nil {
@@ -158,7 +158,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		e.hit.Delivered = event.Delayed
 		outcome += ", which was " + delayed
 	case fault.Error:
-		outcome += ", which was made " + wire.CodeName(rule.Code)
+		outcome += ", which was replaced with " + wire.CodeName(rule.Code)
 		e.refusal.code = rule.Code // a fetch that has matched by its records has no plan
 		if e.replacement != nil {
 			response = e.replacement

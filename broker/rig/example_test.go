@@ -33,7 +33,7 @@ func Example() {
 		fmt.Println(err)
 		return
 	}
-	for _, line := range []string{"lose-answer api=Produce topic=orders", "kill api=Produce topic=orders nth=2 for=1ms"} {
+	for _, line := range []string{"lose-response api=Produce topic=orders", "kill api=Produce topic=orders nth=2 for=1ms"} {
 		rule, err := fault.Parse(line)
 		if err == nil {
 			_, err = faults.Add(rule)
@@ -57,7 +57,7 @@ func Example() {
 	fmt.Println(p.Close(), brokers.Close(ctx))
 	// Output:
 	// acknowledged at offset 0 <nil>
-	// lose-answer
+	// lose-response
 	// kill
 	// <nil> <nil>
 }

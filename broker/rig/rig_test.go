@@ -20,7 +20,7 @@ import (
 // When a fault rule kills a partition's leader immediately, at a Produce request or at its response, another broker
 // takes over and producing continues. The killed broker restarts when the rule is removed, and then has all records.
 func TestKillAndComeBack(t *testing.T) {
-	for _, line := range []string{"kill topic=orders", "kill api=Produce topic=orders", "kill api=Produce topic=orders at=answer"} {
+	for _, line := range []string{"kill topic=orders", "kill api=Produce topic=orders", "kill api=Produce topic=orders at=response"} {
 		t.Run(line, func(t *testing.T) {
 			standing(t, 3, func(s *stand) {
 				client := s.client()

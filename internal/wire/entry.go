@@ -20,7 +20,7 @@ type Entry struct {
 	Millis      float64         `json:"ms"` // since the first frame
 	Conn        int             `json:"conn"`
 	Address     string          `json:"address"`
-	Direction   string          `json:"direction"` // "request" or "answer"
+	Direction   string          `json:"direction"` // "request" or "response"
 	API         string          `json:"api,omitempty"`
 	Key         int16           `json:"key"`
 	Version     int16           `json:"version"`
@@ -113,7 +113,7 @@ func (d *Decoder) Decode(f Frame) Entry {
 	e := Entry{Conn: f.Conn, Address: f.Address, Direction: "request", Bytes: f.Size}
 	var err error
 	if f.Answer {
-		e.Direction = "answer"
+		e.Direction = "response"
 		err = d.response(&e, f.Raw)
 	} else {
 		err = d.request(&e, f.Raw)

@@ -9,8 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/internal/lazy"
 )
 
@@ -147,8 +146,5 @@ func CodeName(code int16) string {
 	if code == 0 {
 		return "NONE"
 	}
-	if e := kerr.TypedErrorForCode(code); e != nil {
-		return e.Message
-	}
-	return "error " + strconv.Itoa(int(code))
+	return apiname.OfError(code)
 }

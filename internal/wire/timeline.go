@@ -39,7 +39,7 @@ func (e Entry) row(p *page.Writer) {
 	if e.Retried {
 		class = "retried"
 	}
-	if e.Direction == "answer" {
+	if e.Direction == "response" {
 		arrow = "←"
 	}
 	if slices.ContainsFunc(e.Codes, func(code string) bool { return code != "NONE" }) {

@@ -106,7 +106,7 @@ func TestRequestsAndAnswersAreDecoded(t *testing.T) {
 		}
 		for i, want := range []string{
 			`"direction":"request","api":"EndTxn","key":26,"version":5,"correlation":1,"client_id":"me"`,
-			`"direction":"answer","api":"EndTxn","key":26,"version":5,"correlation":1`,
+			`"direction":"response","api":"EndTxn","key":26,"version":5,"correlation":1`,
 		} {
 			if !strings.Contains(lines[i], want) {
 				t.Errorf("line %d lacks %s:\n%s", i, want, lines[i])

@@ -13,7 +13,6 @@ package event
 //   - event.go defines the kinds and their fields; sentence.go formats an event as a sentence.
 //   - ring.go stores the newest events; json.go encodes and decodes them.
 //   - aside.go has the states of the events of the strict mode and of the schema registry.
-//   - older.go converts events of earlier releases, which had only sentences for some of today's fields.
 
 import "time"
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/apiname"
 )
 
 // maxText limits the stored length of a string, because names come from clients.
@@ -73,6 +75,7 @@ func (s Sink) Add(e *Event) {
 	if s.ring == nil {
 		return
 	}
+	e.Reason = apiname.InErrorText(e.Reason)
 	for _, text := range []*string{
 		&e.Client, &e.Topic, &e.Group, &e.TransactionalID, &e.Principal, &e.Resource, &e.Member, &e.Replaces, &e.Outcome, &e.Reason,
 		&e.Rack, &e.ClientReason, &e.Software, &e.Assignor,

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/apiname"
 )
 
 // String describes the event in a sentence for readers who do not know the protocol. Names in it come from clients. The
@@ -73,13 +75,13 @@ func (e *Event) String() string {
 		return fmt.Sprintf("Broker %d %s", e.Node, e.brokerState())
 	case Fault:
 		if e.API < 0 {
-			return fmt.Sprintf("Fault %s (%s): %s", e.Rule, e.State, OutcomeText(e.Outcome))
+			return fmt.Sprintf("Fault %s (%s): %s", e.Rule, e.State, e.Outcome)
 		}
 		request := e.request()
 		if e.Code != 0 { // like a rejection
 			request = e.requestFor()
 		}
-		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, TodaysNames(e.State), request, OutcomeText(e.Outcome))
+		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, e.State, request, e.Outcome)
 	case Delivery:
 		return e.delivery()
 	case Reader:
@@ -283,9 +285,9 @@ func (e *Event) requestFor() string {
 // codeAndReason returns the name of the event's error code, followed by Reason if it is set.
 func (e *Event) codeAndReason() string {
 	if e.Reason == "" {
-		return TodaysNames(e.CodeName())
+		return e.CodeName()
 	}
-	return TodaysNames(e.CodeName() + ": " + e.Reason)
+	return e.CodeName() + ": " + e.Reason
 }
 
 // sequences formats the producer epoch and sequence numbers of the event's batch in parentheses. It returns "" unless
@@ -305,7 +307,7 @@ func (e *Event) CodeName() string {
 	if e.Code == 0 {
 		return ""
 	}
-	return kerr.TypedErrorForCode(e.Code).Message
+	return apiname.OfError(e.Code)
 }
 
 // Place returns the event's partition as "topic-N", or only the topic if the event has no partition.
@@ -359,17 +361,3 @@ func Article(name string) string {
 	}
 	return "a " + name
 }
-
-var outcomeWords = strings.NewReplacer(
-	"answered that", "responded that", "answered", "responded with", "the answer", "the response", "which was made", "which was replaced with",
-)
-
-// OutcomeText returns the outcome of a fault in the words of the manual. JSON keeps its own words, because programs compare them.
-func OutcomeText(outcome string) string { return TodaysNames(outcomeWords.Replace(outcome)) }
-
-var formerNames = strings.NewReplacer(
-	"lose-answer", "lose-response", " at=answer", " at=response", "NOT_LEADER_FOR_PARTITION", "NOT_LEADER_OR_FOLLOWER",
-)
-
-// TodaysNames replaces the former names of faults and errors in a text for people. JSON keeps them, because programs compare them.
-func TodaysNames(text string) string { return formerNames.Replace(text) }

@@ -1,19 +1,15 @@
 package event_test
 
 import (
-	"bufio"
 	"encoding/json"
-	"flag"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
 
-	"github.com/oncelog/oncelog/internal/testing/scenario"
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/oncelog/oncelog/protocol/event"
 )
-
-var golden = flag.Bool("golden", false, "rewrite the golden files")
 
 // Every field of an Event survives a round trip through JSON.
 func TestAllFieldsAreReadAsTheyAreWritten(t *testing.T) {
@@ -42,47 +38,13 @@ func TestAllFieldsAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-// Upgrade fills in the event fields that releases up to 2a4c054 stored only in sentences, and the upgraded events print
-// in the current wording.
-func TestEventsOfEarlierReleases(t *testing.T) {
-	f, err := os.Open("testdata/2a4c054.jsonl")
-	if err != nil {
-		t.Fatal(err)
+// franz-go has another name than Kafka for error 6, also in the texts of its errors.
+func TestAnErrorHasKafkasNameInJSONAndInText(t *testing.T) {
+	ring, e := event.NewRing(8), event.Of(event.Refused)
+	e.Code, e.Reason = kerr.NotLeaderForPartition.Code, "no leader: "+kerr.NotLeaderForPartition.Error()
+	ring.Sink(1).Add(&e)
+	written := string(ring.Kept()[0].AppendJSON(nil))
+	if strings.Contains(written, "FOR_PARTITION") || strings.Count(written, "NOT_LEADER_OR_FOLLOWER") != 3 {
+		t.Errorf("%s, want NOT_LEADER_OR_FOLLOWER in the reason, and twice in the text", written)
 	}
-	defer f.Close()
-	var all []event.Event
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		var e event.Event
-		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, e)
-	}
-	event.Upgrade(all)
-	at := map[uint64]*event.Event{}
-	var text strings.Builder
-	for i := range all {
-		at[all[i].N] = &all[i]
-		text.WriteString(all[i].String() + "\n")
-	}
-	same := func(a, b uint64) bool {
-		one, ok := at[a].RequestID()
-		other, _ := at[b].RequestID()
-		return ok && one == other
-	}
-	for what, ok := range map[string]bool{
-		"a lost answer belongs to its batch":       same(10, 13) && same(10, 12) && at[13].Rule == "1" && at[13].Outcome != "",
-		"a dropped request has no other event":     !same(17, 18),
-		"a request that was held back":             same(22, 24) && same(23, 24) && at[22].Lasting && !at[23].Lasting,
-		"the name of a topic that was refused":     at[31].Topic == "a_b",
-		"a member that left":                       at[154].Member != "" && !at[154].Assigned,
-		"a member that takes the place of another": at[170].Member == "till-2" && at[170].Replaces == "till-1",
-		"a member that gets a partition":           at[171].Member == "two" && at[171].Assigned,
-		"the member of a refused request":          at[172].Member == "till-1",
-	} {
-		if !ok {
-			t.Error(what)
-		}
-	}
-	scenario.Compare(t, "testdata/sentences.txt", text.String(), *golden)
 }

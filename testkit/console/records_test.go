@@ -187,11 +187,11 @@ func TestEachWayToSend(t *testing.T) {
 func TestFaultsHitWhatThePageSends(t *testing.T) {
 	d := newDesk(t)
 	d.sends(`{"topic":"orders","partition":0,"value":"before"}`)
-	d.breaks("lose-answer api=Produce")
+	d.breaks("lose-response api=Produce")
 	if told := d.sends(`{"topic":"orders","partition":0,"value":"once"}`); told != "once 0@1, " {
 		t.Errorf("with idempotence: %s", told)
 	}
-	d.breaks("lose-answer api=Produce")
+	d.breaks("lose-response api=Produce")
 	if told := d.sends(`{"topic":"orders","partition":0,"value":"twice","idempotent":false}`); told != "twice 0@3, " {
 		t.Errorf("without idempotence: %s, want the offset of the copy", told)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/internal/apiname"
 )
 
 const (
@@ -166,7 +166,7 @@ func (v *surveyor) noteNodes(into *survey, nodes []*node) {
 		}
 		into.allGroups = into.allGroups && n.allGroups
 		for _, err := range n.failed {
-			into.warnings = append(into.warnings, event.TodaysNames(fmt.Sprintf("broker %d: %v", n.id, err)))
+			into.warnings = append(into.warnings, apiname.InErrorText(fmt.Sprintf("broker %d: %v", n.id, err)))
 		}
 	}
 }
@@ -227,7 +227,7 @@ func (v *survey) addTopics(topics []Topic, metadata *kmsg.MetadataResponse, logs
 		l := unknown[0]
 		why := "its leader is not available"
 		if l.err != nil {
-			why = event.TodaysNames(l.err.Error())
+			why = apiname.InErrorText(l.err.Error())
 		}
 		v.warnings = append(v.warnings, fmt.Sprintf("partitions without known offsets: %d; %s-%d: %s", len(unknown), l.topic, l.partition, why))
 	}

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/internal/wire"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // Limits on the contents of a State. Anything beyond them is omitted, with a warning.
@@ -269,7 +269,7 @@ func (v *view) collect(s *State, nodes []*node) {
 		s.Transactions = append(s.Transactions, n.transactions...)
 		s.Groups = append(s.Groups, n.groups...)
 		for _, err := range n.failed {
-			s.Warnings = append(s.Warnings, event.TodaysNames(fmt.Sprintf("node %d: %v", n.id, err)))
+			s.Warnings = append(s.Warnings, apiname.InErrorText(fmt.Sprintf("node %d: %v", n.id, err)))
 		}
 		if i := slices.IndexFunc(s.Nodes, func(known Node) bool { return known.ID == n.id }); n.silent && !n.responded.Load() {
 			s.Nodes[i].State = "down"

@@ -274,7 +274,7 @@ func TestAFailedTestGetsTheAccountUnlessHarmIsCertain(t *testing.T) {
 		if strings.Count(got, "\n") != 14 || !strings.HasPrefix(account, `  group n\x1b  was sent 1 record`) {
 			t.Errorf("the newest is not first, or the text is too long:\n%s", got)
 		}
-		s.behindFaults("lose-answer").play("a / a")
+		s.behindFaults("lose-response").play("a / a")
 		if got := brief(); strings.Contains(got, "During this test") {
 			t.Errorf("a duplicate needs no account:\n%s", got)
 		}

@@ -185,7 +185,7 @@ func TestAPartitionWithoutAMajority(t *testing.T) {
 func TestRequestsBehindALostResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)
-		s.behindFaults("lose-answer then=hang").play("a b c c / b")
+		s.behindFaults("lose-response then=hang").play("a b c c / b")
 		found, _ := s.problems(s.events())
 		if len(found) != 1 || found[0].Problem != explain.Lost || found[0].Batch.Correlation != 4 {
 			t.Errorf("only c is lost: %+v", found)

@@ -37,7 +37,7 @@ func TestTheBriefTextHasAtMost14Lines(t *testing.T) {
 func TestProblemsOverHTTP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)
-		s.behindFaults("lose-answer").play("a / a")
+		s.behindFaults("lose-response").play("a / a")
 		for query, want := range map[string]string{
 			"":                `"title":"orders-0: the record at offset 1 is a duplicate","count":1`,
 			"format=text":     "is a duplicate of offset 0",

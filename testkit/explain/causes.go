@@ -36,7 +36,7 @@ const (
 	Overlaps        Cause = "overlaps with a batch that is stored"
 	UnknownProducer Cause = "unknown producer"
 	OlderEpoch      Cause = "an older epoch"
-	NoAnswer        Cause = "no answer in time"
+	NoAnswer        Cause = "no response in time"
 	StoredAnyway    Cause = "stored, but not known to be safe in time"
 	Closed          Cause = "the connection was closed"
 	Injected        Cause = "a fault rule"
@@ -49,16 +49,16 @@ const (
 	ForbiddenByACL    Cause = "an ACL that forbids it"
 
 	// Causes of duplicates.
-	AnswerLost       Cause = "the answer was lost, and the client sent the batch again"
+	AnswerLost       Cause = "the response was lost, and the client sent the batch again"
 	DeliveredTwice   Cause = "the request reached the broker twice"
 	SentAgain        Cause = "the client sent the batch again"
-	GaveUp           Cause = "the answer did not come in time, and the client sent the batch again"
+	GaveUp           Cause = "the response did not come in time, and the client sent the batch again"
 	ErrorAfterAppend Cause = "the client got an error although the batch was stored, and sent it again"
-	BrokerFailed     Cause = "the broker failed before it answered, and the client sent the batch again"
+	BrokerFailed     Cause = "the broker failed before it responded, and the client sent the batch again"
 	Forgotten        Cause = "the partition had forgotten the producer when its retry came"
 
 	// Reasons to mention records that are only known to be equal.
-	Reconnected Cause = "equal records came on a new connection, and the events do not show whether the first answer arrived"
+	Reconnected Cause = "equal records came on a new connection, and the events do not show whether the first response arrived"
 	Delayed     Cause = "equal records came during a delay, and the events do not show whether the client had stopped waiting"
 	NewProducer Cause = "the client got no successful response, and a producer with another client id then sent equal records"
 
@@ -206,18 +206,15 @@ var meanings = map[Cause]meaning{
 
 	ForbiddenByACL: {do: "if the client should be allowed to do this, find the ACL with oncelog acl list, and remove it with oncelog acl remove ... --deny"},
 
-	AnswerLost:       {do: noID, text: "the response was lost, and the client sent the batch again"},
+	AnswerLost:       {do: noID},
 	DeliveredTwice:   {do: noID},
 	SentAgain:        {do: noID},
-	GaveUp:           {do: noID, text: "the response did not come in time, and the client sent the batch again"},
+	GaveUp:           {do: noID},
 	ErrorAfterAppend: {do: noID},
-	BrokerFailed:     {do: noID, text: "the broker failed before it responded, and the client sent the batch again"},
+	BrokerFailed:     {do: noID},
 	Forgotten:        {do: "keep producer.id.expiration.ms and the topic's retention longer than the producer retries (delivery.timeout.ms)"},
-	Reconnected: {
-		text: "equal records came on a new connection, and the events do not show whether the first response arrived",
-		do:   ifRetried,
-	},
-	Delayed: {do: ifResentOrRetried},
+	Reconnected:      {do: ifRetried},
+	Delayed:          {do: ifResentOrRetried},
 	NewProducer: {do: "if the program creates a new producer after an error and sends the records again, they are duplicates. " +
 		"Idempotence cannot prevent those: " + ownKeys},
 

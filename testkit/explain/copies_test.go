@@ -23,24 +23,24 @@ func TestCopiesAfterFaults(t *testing.T) {
 		copies             string // as PARTITION@OFFSET
 		cause              explain.Cause
 	}{
-		{"a lost response", "lose-answer", "a / a", "0@1", explain.AnswerLost},
-		{"a larger batch", "lose-answer", "ab / cabd", "0@3 0@4", explain.AnswerLost},
-		{"smaller batches", "lose-answer", "ab / c a b", "0@3 0@4", explain.AnswerLost},
-		{"another partition", "lose-answer", "a / > a", "1@0", explain.AnswerLost},
-		{"two lost responses", "lose-answer times=2", "a / a / a", "0@1 0@2", explain.AnswerLost},
-		{"heartbeats", "lose-answer nth=2", "a a / a a a", "0@2", explain.AnswerLost},
-		{"a timeout with requests in flight", "delay at=answer for=3s", "a b c / abcd", "0@3 0@4 0@5", explain.GaveUp},
+		{"a lost response", "lose-response", "a / a", "0@1", explain.AnswerLost},
+		{"a larger batch", "lose-response", "ab / cabd", "0@3 0@4", explain.AnswerLost},
+		{"smaller batches", "lose-response", "ab / c a b", "0@3 0@4", explain.AnswerLost},
+		{"another partition", "lose-response", "a / > a", "1@0", explain.AnswerLost},
+		{"two lost responses", "lose-response times=2", "a / a / a", "0@1 0@2", explain.AnswerLost},
+		{"heartbeats", "lose-response nth=2", "a a / a a a", "0@2", explain.AnswerLost},
+		{"a timeout with requests in flight", "delay at=response for=3s", "a b c / abcd", "0@3 0@4 0@5", explain.GaveUp},
 		{"the retry arrives first", "delay at=request for=3s", "a / a", "0@1", explain.GaveUp},
-		{"an error after the append", "error at=answer code=REQUEST_TIMED_OUT", "a b a", "0@2", explain.ErrorAfterAppend},
+		{"an error after the append", "error at=response code=REQUEST_TIMED_OUT", "a b a", "0@2", explain.ErrorAfterAppend},
 		{"a repeated request", "duplicate after=1s", "a a", "0@2", explain.DeliveredTwice},
-		{"no retry", "lose-answer", "a / b", "", ""},
-		{"another client", "lose-answer", "a / @ a", "", ""},
-		{"other headers", "lose-answer", "a / # a", "", ""},
-		{"much later", "lose-answer", "a / " + strings.Repeat(". ", 61) + "a", "", ""},
-		{"no response was due", "lose-answer", "0 a / a", "", ""},
+		{"no retry", "lose-response", "a / b", "", ""},
+		{"another client", "lose-response", "a / @ a", "", ""},
+		{"other headers", "lose-response", "a / # a", "", ""},
+		{"much later", "lose-response", "a / " + strings.Repeat(". ", 61) + "a", "", ""},
+		{"no response was due", "lose-response", "0 a / a", "", ""},
 		{"a lost request among heartbeats", "drop nth=2", "a a / a", "", ""},
-		{"a repeat after a short delay", "delay at=answer for=10ms", "a a", "", ""},
-		{"a repeat long before the fault", "lose-answer nth=3", "a a . b / a", "", ""},
+		{"a repeat after a short delay", "delay at=response for=10ms", "a a", "", ""},
+		{"a repeat long before the fault", "lose-response nth=3", "a a . b / a", "", ""},
 	}) {
 		for _, restamps := range sweep.Slice(0, []bool{false, true}) {
 			t.Run(fmt.Sprint(c.name, ", restamps=", restamps), func(t *testing.T) {
@@ -145,7 +145,7 @@ func TestEqualRecordsFromAProducerWithAnotherClientID(t *testing.T) {
 		{"a lost response", "lose-response", "a / @ a", "equal 1"},
 		{"one record for each", "lose-response", "a / @ a a", "equal 1"},
 		{"two replacements", "lose-response times=2", "a / @ a / @ a", "equal 2, equal 1"},
-		{"an error after the append", "error at=answer code=REQUEST_TIMED_OUT", "a / @ a", "equal 1"},
+		{"an error after the append", "error at=response code=REQUEST_TIMED_OUT", "a / @ a", "equal 1"},
 		{"its own retry came first", "lose-response", "a / a / @ a", "duplicated 1"},
 		{"other records", "lose-response", "a / @ b", ""},
 		{"much later", "lose-response", "a / @ " + strings.Repeat(". ", 61) + "a", ""},
@@ -234,7 +234,7 @@ func TestACopyOfAForgottenProducer(t *testing.T) {
 func TestEqualRecordsDuringADelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)
-		s.behindFaults("delay at=answer for=7s").play("a . a")
+		s.behindFaults("delay at=response for=7s").play("a . a")
 		s.wantCopies(nil, "")
 		if found, _ := s.problems(s.events()); len(found) != 1 || found[0].Cause != explain.Delayed {
 			t.Errorf("%+v", found)

@@ -179,7 +179,7 @@ func (x *Explanation) subject() string {
 	case x.Range != nil:
 		return x.Range.title
 	case x.rejection != nil && x.rejection.StoredLate() != nil:
-		return fmt.Sprintf("Group %s: a commit of %s was stored late, after the client had got %s", e.Group, e.Who(), x.rejection.ErrorName())
+		return fmt.Sprintf("Group %s: a commit of %s was stored late, after the client had got %s", e.Group, e.Who(), x.rejection.CodeName())
 	case x.Problem == Refused, x.Problem == Fenced:
 		return e.String()
 	case x.Cause == NoDeadLetter:

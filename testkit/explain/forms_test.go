@@ -34,7 +34,7 @@ var faultForms = sync.OnceValue(func() (forms []string) {
 			continue
 		}
 		before := len(forms)
-		for _, option := range []string{"", " at=request", " at=answer", " then=hang"} {
+		for _, option := range []string{"", " at=request", " at=response", " then=hang"} {
 			for _, argument := range []string{" for=3s", " code=REQUEST_TIMED_OUT", ""} {
 				form := string(act) + option + argument
 				if rule, err := fault.Parse(form + " api=Produce"); err == nil {
@@ -174,26 +174,11 @@ func TestEachFaultOfAProduceRequest(t *testing.T) {
 					w.write(form, 1)
 					found, _ := s.why()
 					w.judge(found, seen)
-					wantUpgradedFacts(t, s.events())
 				})
 			})
 		}
 	}
 	t.Log(seen)
-}
-
-// wantUpgradedFacts checks that the events of faults get the same facts if an earlier release has recorded them.
-func wantUpgradedFacts(t *testing.T, all []event.Event) {
-	older := slices.Clone(all)
-	for i := range older {
-		older[i].Forwarded, older[i].Delivered = "", ""
-	}
-	event.Upgrade(older)
-	for i, e := range all {
-		if got := older[i]; got.Forwarded != e.Forwarded || got.Delivered != e.Delivered {
-			t.Errorf("%s: %q and %q, want %q and %q", e.Reason, got.Forwarded, got.Delivered, e.Forwarded, e.Delivered)
-		}
-	}
 }
 
 // The isolated leader of one partition rejects the other, which it does not lead.

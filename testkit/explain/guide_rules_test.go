@@ -92,7 +92,7 @@ var guideScenarios = map[string][]guideScenario{
 
 // rulesIn returns the rules in a text: each fault's name with keys behind it, and the argument of a command that adds a rule.
 func rulesIn(text string) (rules []string) {
-	names := `(?:lose-answer|` + strings.Join(slices.Collect(maps.Keys(injectedForms)), "|") + `)`
+	names := `(?:` + strings.Join(slices.Collect(maps.Keys(injectedForms)), "|") + `)`
 	const key = `(?:\s+'?[a-z]+=(?:"[^"\n]*"|[^\s"'` + "`" + `]+)'?)`
 	rule := regexp.MustCompile(`\b(` + names + key + `+)|(?:fault add |[fF]ault\((?:t, )?["'])(` + names + `[a-z-]*` + key + `*)`)
 	for _, found := range rule.FindAllStringSubmatch(text, -1) {

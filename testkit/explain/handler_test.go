@@ -21,7 +21,7 @@ func TestTheHandlerOrdersEventsByTime(t *testing.T) {
 	}{{event.Fault, 2}, {event.Append, 1}} {
 		one := event.Of(e.kind)
 		one.At, one.Client, one.API, one.Correlation, one.Node, one.Port = e.at, "shop", 0, 7, 1, 40000
-		one.Topic, one.Partition, one.State, one.Rule, one.Outcome = topic, 0, "lose-answer", "1", "the answer was lost"
+		one.Topic, one.Partition, one.State, one.Rule, one.Outcome = topic, 0, "lose-response", "1", "the response was lost"
 		one.Offset, one.LastOffset = 4, 4
 		ring.Relay(&one)
 	}

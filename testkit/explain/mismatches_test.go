@@ -136,7 +136,7 @@ func TestARepeatedTransaction(t *testing.T) {
 	for value, want := range map[string]mismatch{"debit": {explain.Duplicated, explain.CommitRepeated, 2, 2}, "other": {}} {
 		underBothProtocols(t, value, func(t *testing.T, tv1 bool) {
 			s := newStage(t, 1, keepForever)
-			proxied, p := s.behindFaults("lose-answer api=EndTxn times=2"), s.begin(tv1, "debit")
+			proxied, p := s.behindFaults("lose-response api=EndTxn times=2"), s.begin(tv1, "debit")
 			client, err := kgo.NewClient(append(s.client(p.client).Opts(), kgo.SeedBrokers(proxied.address), kgo.Dialer(proxied.dial))...)
 			s.must(err)
 			defer client.Close()

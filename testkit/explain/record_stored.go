@@ -254,7 +254,7 @@ func whyAgain(cause Cause, e *history.Event, it string) string {
 	return cmp.Or(map[Cause]string{
 		AnswerLost:       fmt.Sprintf("The broker's response was lost %s, %s", when, again),
 		DeliveredTwice:   "The request reached the broker twice " + when,
-		ErrorAfterAppend: fmt.Sprintf("The response was %s %s although the broker had stored %s, %s", e.ErrorName(), when, it, again),
+		ErrorAfterAppend: fmt.Sprintf("The response was %s %s although the broker had stored %s, %s", e.CodeName(), when, it, again),
 		GaveUp:           fmt.Sprintf("The response did not come in time %s, %s", when, again),
 		BrokerFailed:     fmt.Sprintf("Broker %d failed before it responded %s, %s", e.Node, when, again),
 		SentAgain:        fmt.Sprintf("The connection was interrupted %s, %s", when, again),

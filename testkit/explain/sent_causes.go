@@ -187,7 +187,7 @@ func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool)
 	if rejected == nil {
 		return why, false
 	}
-	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), rejected.ErrorName())
+	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), rejected.CodeName())
 	return reason{CommitFailed, text, safeToRepeat, evidence{rejected.Event}}, true
 }
 

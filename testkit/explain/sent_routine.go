@@ -75,7 +75,7 @@ func (p *readership) asTooSlow(why reason, f readers.Finding, leave *history.Eve
 	slow := diagnosis.SlowFailure(leave, f.Before.SentAt(f.First).From)
 	why.text, why.do = slow.Text, slow.Do+". Also "+safeToRepeat
 	if why.cause == CommitFailed {
-		why.text += ", and its commit was rejected with " + p.rejectedCommit(f).ErrorName()
+		why.text += ", and its commit was rejected with " + p.rejectedCommit(f).CodeName()
 		why.events = append(evidence{leave}, why.events...)
 	}
 	return why

@@ -193,7 +193,7 @@ var sentCases = []struct {
 		s.consume("g", "g-2")
 	}, "g=again/2", explain.CommitFailed},
 	{"the response is lost", func(s *stage) {
-		s.servers[0].Fault(s.t, "lose-answer api=Fetch")
+		s.servers[0].Fault(s.t, "lose-response api=Fetch")
 		s.consume("g", "g-1")
 	}, "g=again/2", explain.FetchLost},
 	{"the transaction is aborted", func(s *stage) {

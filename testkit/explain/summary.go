@@ -116,7 +116,7 @@ func (s *Summary) listRejections(a *Audit, wanted func(*event.Event) bool) (list
 		if counts[r.Code]++; counts[r.Code] <= maxRejections {
 			listed = append(listed, r)
 		} else if counts[r.Code] == maxRejections+1 {
-			s.Unknown = append(s.Unknown, fmt.Sprintf("Only the newest %d errors with %s were checked.", maxRejections, r.ErrorName()))
+			s.Unknown = append(s.Unknown, fmt.Sprintf("Only the newest %d errors with %s were checked.", maxRejections, r.CodeName()))
 		}
 	}
 	return listed
@@ -173,7 +173,7 @@ func (s *Summary) text(limit int) string {
 	}
 	total, names := 0, []string{}
 	for _, name := range slices.Sorted(maps.Keys(s.Recovered)) {
-		total, names = total+s.Recovered[name], append(names, fmt.Sprintf("%s (%d)", event.TodaysNames(name), s.Recovered[name]))
+		total, names = total+s.Recovered[name], append(names, fmt.Sprintf("%s (%d)", name, s.Recovered[name]))
 	}
 	if total > 0 {
 		lines = append(lines, fmt.Sprintf("Clients recovered from %s: %s.", phrase.Count(total, "error"), strings.Join(names, ", ")))

@@ -182,7 +182,7 @@ func TestAHealthyApplicationHasFewEntriesAndALossComesFirst(t *testing.T) {
 func TestAFloodOfErrorsDoesNotHideADuplicate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, map[string]string{"message.max.bytes": "200"})
-		s.behindFaults("lose-answer").play("a / a")
+		s.behindFaults("lose-response").play("a / a")
 		for range 510 {
 			if s.send(sending{id: -1, epoch: -1, first: -1, value: strings.Repeat("a", 300)}) == nil {
 				t.Fatal("the large record was accepted")

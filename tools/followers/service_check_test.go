@@ -252,11 +252,11 @@ func TestTheMonitorReadsBothFormsOfResponses(t *testing.T) {
 	var lines strings.Builder
 	for i, rest := range []string{
 		`"direction":"request","key":10`,
-		`"direction":"answer","key":10,"body":{"ErrorCode":0,"NodeID":0,"Coordinators":[{"NodeID":2,"ErrorCode":0}]}`,
-		`"direction":"answer","key":10,"missed":3,"body":{"ErrorCode":15,"NodeID":-1}`,
-		`"direction":"answer","key":9,"body":{"ErrorCode":0,"Groups":[{"ErrorCode":16}]}`,
-		`"direction":"answer","key":9,"body":{"ErrorCode":14,"Groups":null}`,
-		`"direction":"answer","key":9`,
+		`"direction":"response","key":10,"body":{"ErrorCode":0,"NodeID":0,"Coordinators":[{"NodeID":2,"ErrorCode":0}]}`,
+		`"direction":"response","key":10,"missed":3,"body":{"ErrorCode":15,"NodeID":-1}`,
+		`"direction":"response","key":9,"body":{"ErrorCode":0,"Groups":[{"ErrorCode":16}]}`,
+		`"direction":"response","key":9,"body":{"ErrorCode":14,"Groups":null}`,
+		`"direction":"response","key":9`,
 	} {
 		fmt.Fprintf(&lines, `{"time":"1970-01-01T00:00:0%dZ","conn":8,"correlation":1,"client_id":"c","node":3,%s}`, i, rest)
 	}

@@ -258,9 +258,9 @@ func everything(t *testing.T, b broker) {
 		t.Fatalf("the older instance was told %v", err)
 	}
 
-	breaks(t, b, "lose-answer api=Produce")
+	breaks(t, b, "lose-response api=Produce")
 	send(ctx, t, producer(t, b, "kiosk", kgo.DisableIdempotentWrite()), "order 3")
-	breaks(t, b, "lose-answer api=Produce")
+	breaks(t, b, "lose-response api=Produce")
 	send(ctx, t, shop, "order 4")
 
 	group := producer(t, b, "billing-1", kgo.ConsumerGroup("billing"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())
@@ -281,7 +281,7 @@ func begin(ctx context.Context, t *testing.T, client *kgo.Client, value string) 
 	send(ctx, t, client, value)
 }
 
-// breaks adds a fault injection rule, such as "lose-answer api=Produce", to b through its HTTP API.
+// breaks adds a fault injection rule, such as "lose-response api=Produce", to b through its HTTP API.
 func breaks(t *testing.T, b broker, rule string) {
 	t.Helper()
 	response, err := http.Post(b.HTTP+"/api/faults", "application/json", strings.NewReader(`{"rule": "`+rule+`"}`))

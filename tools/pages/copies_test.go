@@ -17,7 +17,7 @@ func TestACopyInAnotherBatchAndTimeZone(t *testing.T) {
 	if _, err := chromedp.Call(tb.ctx, emulation.SetTimezoneOverride, zone); err != nil {
 		t.Fatal(err)
 	}
-	breaks(t, b, "error api=Produce at=answer code=INVALID_RECORD") // franz-go does not retry this one itself
+	breaks(t, b, "error api=Produce at=response code=INVALID_RECORD") // franz-go does not retry this one itself
 	shop := producer(t, b, "shop", kgo.DisableIdempotentWrite())
 	if shop.ProduceSync(tb.ctx, kgo.StringRecord("twice")).FirstErr() == nil {
 		t.Fatal("the fault has not hit")

@@ -28,7 +28,7 @@ func TestLanesShowProblemsFirst(t *testing.T) {
 	tb.until(t, patience, "no mark", `document.querySelector('.marker.abort') && !document.querySelector('.mark')`)
 	tb.shows(t, "#lanes", "bank, aborted")
 
-	breaks(t, b, "error api=Produce at=answer code=NOT_LEADER_OR_FOLLOWER")
+	breaks(t, b, "error api=Produce at=response code=NOT_LEADER_OR_FOLLOWER")
 	billing := producer(t, b, "billing-"+strings.Repeat("x", 60)+"-7", kgo.DisableIdempotentWrite(), kgo.DefaultProduceTopic("payments"))
 	send(tb.ctx, t, billing, "pay-1")
 	tb.shows(t, "#lanes", "duplicate of offset 0", "billing-xxx…xx-7", "3 partitions are empty")

@@ -191,10 +191,10 @@ func TestCountsAfterFailedResponses(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
 	client := producer(t, b, "shop", kgo.DisableIdempotentWrite())
-	breaks(t, b, "lose-answer api=Produce")
+	breaks(t, b, "lose-response api=Produce")
 	send(tb.ctx, t, client, "retried")
 	tb.counts(t, "1 sent, 1 acknowledged, 2 stored, 2 readable")
-	breaks(t, b, "error api=Produce at=answer code=INVALID_RECORD")
+	breaks(t, b, "error api=Produce at=response code=INVALID_RECORD")
 	if client.ProduceSync(tb.ctx, kgo.StringRecord("failed")).FirstErr() == nil {
 		t.Fatal("the producer got no error")
 	}

@@ -48,7 +48,7 @@ func TestASavedSessionNeedsNoServer(t *testing.T) {
 		tb.hit(t, `[data-do="leave"]`)
 		client := producer(t, b, "shop", kgo.DisableIdempotentWrite())
 		send(tb.ctx, t, client, markup)
-		breaks(t, b, "lose-answer api=Produce")
+		breaks(t, b, "lose-response api=Produce")
 		send(tb.ctx, t, client, "twice")
 		tb.until(t, patience, "the copy", `document.querySelector('[data-partition="orders-0"] [data-twin]')`)
 		tb.click(t, `[data-partition="orders-0"] [data-twin]`)

@@ -39,7 +39,7 @@ func TestThePlaygroundStaysSmall(t *testing.T) {
 	})().catch(error => { window.wrong = error.message }), true`)
 	eval[bool](t, tb, `window.sent = 0, (async () => {
 		`+inServer+`
-		const faults = ['lose-answer', 'drop', 'duplicate']
+		const faults = ['lose-response', 'drop', 'duplicate']
 		for (let n = 0;; n++) {
 			const { id } = await ask('POST', 'api/faults', { rule: faults[n % faults.length] + ' api=Produce topic=orders' })
 			const { records } = await ask('POST', 'api/records', { topic: 'orders', value: 'order-{n}', count: 10, idempotent: n % 2 === 0 })

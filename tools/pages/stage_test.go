@@ -240,7 +240,7 @@ func TestAClientKeepsItsColor(t *testing.T) {
 func TestALinkOffersFaults(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults", "--topic", topic+":1")
-	tb := open(t, browse(t), b.HTTP+"/#demo=billing&topic=orders&faults=lose-answer%20api%3DProduce&faults=drop%20api%3DProduce", looks[2])
+	tb := open(t, browse(t), b.HTTP+"/#demo=billing&topic=orders&faults=lose-response%20api%3DProduce&faults=drop%20api%3DProduce", looks[2])
 	tb.until(t, soon, "two faults, a demo and a topic", `document.querySelectorAll('[data-do="inject"]').length === 2 &&
 		document.querySelector('[data-offered="billing"]') && document.querySelector('#index [aria-current]').dataset.arg === 'orders'`)
 	tb.judge(t)
@@ -248,7 +248,7 @@ func TestALinkOffersFaults(t *testing.T) {
 		t.Error("a fault is in force that nobody has clicked")
 	}
 	tb.hit(t, `[data-do="inject"]`)
-	tb.until(t, soon, "the fault", `document.querySelector('[data-rule^="lose-answer api=Produce"]')`)
+	tb.until(t, soon, "the fault", `document.querySelector('[data-rule^="lose-response api=Produce"]')`)
 	tb.quiet(t)
 }
 

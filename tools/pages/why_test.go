@@ -46,7 +46,7 @@ func TestAClickSaysWhy(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
 	send(tb.ctx, t, producer(t, b, "shop"), "before")
-	breaks(t, b, "lose-answer api=Produce")
+	breaks(t, b, "lose-response api=Produce")
 	send(tb.ctx, t, producer(t, b, "kiosk", kgo.DisableIdempotentWrite()), "twice")
 
 	tb.click(t, `[data-twin]`)

@@ -169,7 +169,7 @@ func (w *world) last() attempt { return final(w.attempts()) }
 func (w *world) armed() (faults []string) {
 	for _, r := range w.rules {
 		if words := strings.Fields(r.Rule); r.Hits == 0 && slices.Contains(words, "topic="+w.Topic) {
-			faults = append(faults, strings.Replace(words[0], "lose-answer", "lose-response", 1))
+			faults = append(faults, words[0])
 		}
 	}
 	return faults

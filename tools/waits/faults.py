@@ -39,8 +39,8 @@ from waits import FIRST_TIMEOUT, HERE, JAVA, TIMEOUT, Consumers, Failure, starte
 # The values of transaction.version; 0 is for services without transactions.
 VERSIONS = {"java": [0, 1, 2], "librdkafka": [0, 1]}
 FLAWS = ["correct", "duplicates", "loses"]
-FAULTS = ["drop", "drop then=hang", "lose-answer", "lose-answer then=hang"]
-FAULTS += ["delay for=2s", "delay for=2s at=answer"]
+FAULTS = ["drop", "drop then=hang", "lose-response", "lose-response then=hang"]
+FAULTS += ["delay for=2s", "delay for=2s at=response"]
 POSITIONS = [(1, 1), (1, 3), (2, 3), (3, 3)]  # nth, and the number of orders
 REST = 1  # seconds for the last markers, and the requests behind a delayed one
 

@@ -77,11 +77,11 @@ func TestDevFaults(t *testing.T) {
 		t.Run(brokers, func(t *testing.T) {
 			f := newFaulty(t, "--brokers", brokers)
 			var rule proxy.NewRule
-			f.fault(&rule, "add", "lose-answer", "api=Produce", "topic=orders")
+			f.fault(&rule, "add", "lose-response", "api=Produce", "topic=orders")
 			f.produce("a")
 			var hits proxy.Hits
 			f.fault(&hits, "hits", rule.ID, "--wait", "1")
-			if len(hits.Hits) != 1 || hits.Hits[0].Outcome != "the broker answered ok, but the answer was lost" {
+			if len(hits.Hits) != 1 || hits.Hits[0].Outcome != "the broker responded with ok, but the response was lost" {
 				t.Errorf("%+v, want one lost answer", hits)
 			}
 			f.fault(&rule, "add", "kill", "topic=orders", "for=1s")
@@ -242,7 +242,7 @@ func TestWaitsSeeTheFaultsOfDev(t *testing.T) {
 	f := newFaulty(t)
 	for _, c := range []struct{ id, rule, outcome, note string }{
 		{"a", "expire api=EndTxn", "aborted\n", ""},
-		{"b", "error api=EndTxn at=answer code=PRODUCER_FENCED", "committed\n", "has not repeated"},
+		{"b", "error api=EndTxn at=response code=PRODUCER_FENCED", "committed\n", "has not repeated"},
 	} {
 		f.fault(new(proxy.NewRule), "add", c.rule)
 		producer, err := kgo.NewClient(kgo.SeedBrokers(f.p.Bootstrap), kgo.TransactionalID(c.id), kgo.DefaultProduceTopic("orders"))

@@ -41,7 +41,7 @@ func TestFolderThatCannotBeUsedIsNamed(t *testing.T) {
 
 func TestFileWithoutRulesIsNamed(t *testing.T) {
 	t.Parallel()
-	for _, content := range []string{"", "# lose-answer api=Produce\n", "[]"} {
+	for _, content := range []string{"", "# lose-response api=Produce\n", "[]"} {
 		file := filepath.Join(t.TempDir(), "rules.txt")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)

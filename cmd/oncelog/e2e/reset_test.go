@@ -70,7 +70,7 @@ func TestResetEndsFaults(t *testing.T) {
 	f := newFaulty(t, "--brokers", "3")
 	var rule proxy.NewRule
 	f.fault(&rule, "add", "kill", "node=1")
-	f.fault(&rule, "add", "lose-answer", "api=Produce", "times=all")
+	f.fault(&rule, "add", "lose-response", "api=Produce", "times=all")
 	if code, out, errOut := execute(t, "", "reset", "-b", f.control); code != cli.ExitOK || !strings.HasPrefix(out, "Deleted all topics") {
 		t.Fatalf("reset: exit %d, %s%s", code, out, errOut)
 	}

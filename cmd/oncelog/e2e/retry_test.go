@@ -26,7 +26,7 @@ func TestDescribeRetriesTransientErrors(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	lockFour(t, p)
-	out := runWithFault(t, p, "error api=DescribeShareGroupOffsets at=answer code=NETWORK_EXCEPTION",
+	out := runWithFault(t, p, "error api=DescribeShareGroupOffsets at=response code=NETWORK_EXCEPTION",
 		"group", "describe", "packers", "--console", p.Console)
 	mustMatch(t, out, `^GROUP .*\npackers +Stable +orders `)
 }

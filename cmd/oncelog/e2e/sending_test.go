@@ -123,10 +123,10 @@ func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 		code             int
 		read             string // what a read_committed consumer reads afterwards
 	}{
-		{"lose-answer api=EndTxn txid=told", "--txn told", "transaction told committed: 1 record\n", cli.ExitOK, "x"},
+		{"lose-response api=EndTxn txid=told", "--txn told", "transaction told committed: 1 record\n", cli.ExitOK, "x"},
 		{"error api=EndTxn code=TRANSACTION_ABORTABLE txid=refused", "--txn refused",
 			"oncelog: commit transaction refused: TRANSACTION_ABORTABLE: ", cli.ExitFailed, "x"},
-		{"lose-answer api=EndTxn txid=never times=all", "--txn never --timeout 3s", "oncelog: " +
+		{"lose-response api=EndTxn txid=never times=all", "--txn never --timeout 3s", "oncelog: " +
 			"commit transaction never (see oncelog txn describe never): no response, so it may have happened or not: ", cli.ExitUnreachable, "xx"},
 	}) {
 		if code, _, errOut := execute(t, "", "fault", "add", c.rule, "--control", strings.TrimPrefix(p.HTTP, "http://")); code != cli.ExitOK {

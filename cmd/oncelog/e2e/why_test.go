@@ -51,7 +51,7 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--brokers", "3", "--topic", "orders:1") // more connections than the proxy's
 	at := strings.TrimPrefix(p.HTTP, "http://")
 	for _, step := range []struct{ in, args string }{
-		{"", "fault add lose-answer api=Produce -b " + at},
+		{"", "fault add lose-response api=Produce -b " + at},
 		{"a\n", "produce orders --no-idempotence -b " + p.Bootstrap},
 		{"", "fault add drop api=Produce -b " + at},
 		{"c\n", "produce orders --acks 0 -b " + p.Bootstrap},

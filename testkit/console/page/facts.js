@@ -70,7 +70,7 @@ export function factsOf(view, page) {
     isBusy: sends.isSending || transaction.isEnding,
     form: page.form, consumers: page.consumers, workers: page.workers, partitions, stored, reader, deliveries,
     armed: page.rules.filter(r => r.hits === 0).map(r => produceFaultOf(r.rule, view.topic)).filter(Boolean),
-    fired: own.filter(e => e.kind === 'fault').map(e => usualName(e.state)),
+    fired: own.filter(e => e.kind === 'fault').map(e => e.state),
     available: stored.filter(r => (deliveries.findLast(e => covers(e, r.offset))?.state ?? 'available') === 'available').length,
     shares: sharesOf(view), idle: idleOf(view, page.consumers),
     consumed: partitions.filter(p => committedIn(view, p) > 0),
@@ -82,12 +82,10 @@ export function factsOf(view, page) {
 
 const covers = (e, offset) => e.offset <= offset && offset <= e.last_offset
 
-const usualName = fault => fault === 'lose-response' ? 'lose-answer' : fault
-
 // produceFaultOf returns the name of a rule's fault if the rule matches the produce requests to a topic.
 function produceFaultOf(rule, topic) {
   const [fault, ...keys] = rule.split(' ')
-  return keys.includes('api=Produce') && keys.every(key => !key.startsWith('topic=') || key === `topic=${topic}`) && usualName(fault)
+  return keys.includes('api=Produce') && keys.every(key => !key.startsWith('topic=') || key === `topic=${topic}`) && fault
 }
 
 // sendsOf returns the facts about the page's sends. A send has ended when both its result and its last event have arrived.

@@ -92,7 +92,7 @@ export function stopOne(f) {
 }
 
 /** The buttons of the faults that lessons use, by the names of their rules. */
-const faultButtons = { drop: 'Lose it', 'lose-answer': 'Lose its response' }
+const faultButtons = { drop: 'Lose it', 'lose-response': 'Lose its response' }
 
 /**
  * sendWith returns the hint for a step that sends a record with a fault and certain settings.
@@ -132,7 +132,7 @@ export function loseAndRetry(f) {
  * loseResponse returns the hint for a step that loses the response to a record.
  * @type {(idempotent: boolean) => Hint}
  */
-export const loseResponse = idempotent => f => sendWith(f, { fault: 'lose-answer', idempotent }, f.last && responseVerdict(f.last))
+export const loseResponse = idempotent => f => sendWith(f, { fault: 'lose-response', idempotent }, f.last && responseVerdict(f.last))
 
 /** @param {Sent} last */
 function responseVerdict(last) {

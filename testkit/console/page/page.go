@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/internal/apiname"
 )
 
 //go:embed *.html *.css *.js *.svg panels/*.js records/*.js saved/*.js
@@ -97,7 +97,7 @@ func names() []byte {
 	errors := map[int16][2]string{}
 	for code := int16(-1); code < 1000; code++ {
 		if e := kerr.TypedErrorForCode(code); e != nil && e.Code == code {
-			errors[code] = [2]string{event.TodaysNames(e.Message), e.Description}
+			errors[code] = [2]string{apiname.OfError(e.Code), e.Description}
 		}
 	}
 	return fmt.Appendf(nil, "// Made by page.go.\nexport const apis = %s\nexport const errors = %s\n", object(apis), object(errors))

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
@@ -59,14 +58,14 @@ func (p *period) hitsText(hits []*history.Hit) string {
 	if len(apis.names) == 1 {
 		noun = apis.names[0] + " request"
 	}
-	action, count := event.TodaysNames(hits[0].State), int64(len(hits)) // the requests behind a lost response count as dropped
+	action, count := hits[0].State, int64(len(hits)) // the requests behind a lost response count as dropped
 	text := fmt.Sprintf("%s hit %s of %s", action, counted(count, noun, p.hasChanges), someOf(clients.names))
 	if last.API < 0 {
 		text = fmt.Sprintf("%s fired %s", action, counted(count, "time", p.hasChanges))
 	}
-	outcome := event.OutcomeText(last.Event.Event.Outcome)
+	outcome := last.Event.Event.Outcome
 	if last.End != nil {
-		outcome += "; then " + event.OutcomeText(last.End.Event.Outcome)
+		outcome += "; then " + last.End.Event.Outcome
 	}
 	if count > 1 {
 		return text + "; the last time: " + outcome

@@ -48,13 +48,13 @@ const dropped = "dropped before reaching the broker"
 // errorOutcome says "rejected" only if the request had no effect.
 func errorOutcome(r *history.Rejection) string {
 	if r.Injected && r.Forwarded != event.Dropped || r.API == kmsg.Produce.Int16() && r.Offset >= 0 {
-		return "handled by the broker, but got the error " + r.ErrorName()
+		return "handled by the broker, but got the error " + r.CodeName()
 	}
 	if r.StoredLate() != nil {
-		return "stored late, after the client had got the error " + r.ErrorName()
+		return "stored late, after the client had got the error " + r.CodeName()
 	}
 	if r.IsCommit() && !r.Injected && r.Err() == kerr.RequestTimedOut {
-		return "not confirmed in time, got the error " + r.ErrorName() + ", and may still take effect"
+		return "not confirmed in time, got the error " + r.CodeName() + ", and may still take effect"
 	}
-	return "rejected with " + r.ErrorName()
+	return "rejected with " + r.CodeName()
 }

@@ -241,7 +241,7 @@ func (f *facts) skippedAfterError(p progress.Place, r *readers.Range, offset int
 		return finding{}
 	}
 	const format = "fault rule %s has replaced a response with records of %s by %s, and %s went on without fetching them again"
-	found := finding{text: fmt.Sprintf(format, hit.Rule, p, hit.ErrorName(), cmp.Or(r.Client, "a member"))}
+	found := finding{text: fmt.Sprintf(format, hit.Rule, p, hit.CodeName(), cmp.Or(r.Client, "a member"))}
 	if hit.Err() == kerr.OffsetOutOfRange {
 		found.do = "if it must not skip records after this error, " + library.SetEarliest
 	}

@@ -226,7 +226,7 @@ func (f *facts) apparentFailure(p progress.Place, r, next *readers.Range) Failur
 	pending := history.Last(history.During(f.ineffective[p], from, until), func(e *history.Event) bool { return e.Offset > r.First })
 	switch {
 	case rejection != nil:
-		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.ErrorName())
+		text := fmt.Sprintf("the commit of %s was rejected with %s", who, rejection.CodeName())
 		return Failure{rejected, text, "", rejection}
 	case pending != nil:
 		do := setAside
@@ -278,7 +278,7 @@ func interruptedWork(f *facts) finding {
 		}
 	}
 	if e := history.Newest(f.recent(f.rejectedCommits, max(f.advanced, f.stabilized))); e != nil && f.isBehind() {
-		return finding{text: fmt.Sprintf("a commit of %s was rejected with %s %s", e.Who(), e.ErrorName(), f.ago(e.At))}
+		return finding{text: fmt.Sprintf("a commit of %s was rejected with %s %s", e.Who(), e.CodeName(), f.ago(e.At))}
 	}
 	return finding{}
 }

@@ -50,7 +50,7 @@ func rejectedJoin(f *facts) finding {
 		return finding{}
 	}
 	e := rejected[len(rejected)-1]
-	text := fmt.Sprintf("%s could not join it %s, with %s", e.Who(), f.ago(e.At), e.ErrorName())
+	text := fmt.Sprintf("%s could not join it %s, with %s", e.Who(), f.ago(e.At), e.CodeName())
 	if e.Reason != "" {
 		text += ": " + strings.TrimSuffix(e.Reason, ".")
 	}

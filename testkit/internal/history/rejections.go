@@ -34,9 +34,6 @@ type Rejection struct {
 // Err returns the error of e before any translation for old clients, or nil if it has none.
 func (e *Event) Err() *kerr.Error { return kerr.TypedErrorForCode(cmp.Or(e.RealCode, e.Code)) }
 
-// ErrorName returns the name of the error of e in a text for people, or "" if it has none.
-func (e *Event) ErrorName() string { return event.TodaysNames(e.CodeName()) }
-
 // RejectionOf returns the rejection that has the details for the error of e, or nil if e has no error.
 func (h *History) RejectionOf(e *Event) *Rejection {
 	if e.Kind == event.Request && e.Request != nil {

@@ -30,7 +30,7 @@ const (
 	fenced         = "fenced by a newer instance"
 	crashed        = "timed out before it committed|was not committed"
 	rewound        = "first attempt was aborted|transaction with the offset was aborted"
-	newLeader      = "another broker leads|knows an older leader|not known to be safe|no answer in time|NOT_AVAILABLE|no leader"
+	newLeader      = "another broker leads|knows an older leader|not known to be safe|no response in time|NOT_AVAILABLE|no leader"
 	lostResponse   = "(answer|response) was lost" // in JSON, and in the text
 )
 

@@ -69,7 +69,7 @@ func (s *scene) failLeader() {
 func (s *scene) retry() {
 	s.startWithOutput()
 	a := s.writer(s.repaired(), driver.Settings{})
-	fault := s.AddFault("lose-answer api=Produce")
+	fault := s.AddFault("lose-response api=Produce")
 	a.send("a0")
 	s.AwaitHit(fault)
 	a.Release()
@@ -79,7 +79,7 @@ func (s *scene) retry() {
 func (s *scene) restartProducer() {
 	s.Pool = &driver.Pool{} // only new processes: Java's default client id counts the producers of a JVM
 	s.startWithOutput()
-	a, fault := s.writer(true, driver.Settings{}), s.AddFault("lose-answer api=Produce then=hang")
+	a, fault := s.writer(true, driver.Settings{}), s.AddFault("lose-response api=Produce then=hang")
 	concurrently(func() { planned("the program dies in the send", catch(func() { a.send("a0") }) != nil) }, func() {
 		s.AwaitHit(fault)
 		a.Signal("KILL")
@@ -93,7 +93,7 @@ func (s *scene) reuseSequence() {
 	s.startWithOutput()
 	a := s.writer(true, driver.Settings{})
 	a.send("a0")
-	fault, values := s.AddFault("lose-answer api=Produce"), strings.Fields("b0 c0 d0 e0 f0 g0 h0")
+	fault, values := s.AddFault("lose-response api=Produce"), strings.Fields("b0 c0 d0 e0 f0 g0 h0")
 	if s.repaired() {
 		for _, value := range values {
 			a.send(value)
@@ -132,7 +132,7 @@ func (s *scene) bumpEpoch() {
 	s.startWithOutput()
 	a := s.writer(true, driver.Settings{DeliveryMillis: choose(s, timeout, 0)})
 	a.send("a0")
-	fault := s.AddFault("error api=Produce at=answer code=REQUEST_TIMED_OUT times=all")
+	fault := s.AddFault("error api=Produce at=response code=REQUEST_TIMED_OUT times=all")
 	concurrently(func() {
 		planned("only the faulty program times out", (a.stream(pause, "b0", "c1") == nil) == s.repaired())
 	}, func() {

@@ -16,7 +16,7 @@ func (s *scene) timeOutCommit() {
 	}
 	a := s.transactor(driver.Settings{CommitMillis: millis})
 	must("begin", a.begin("a0"))
-	fault := s.AddFault("lose-answer api=EndTxn times=all")
+	fault := s.AddFault("lose-response api=EndTxn times=all")
 	planned("the call fails", a.commit(noOffset) != nil)
 	s.AwaitHit(fault)
 	if !s.repaired() {

@@ -10,7 +10,7 @@ import (
 
 var producerSituations = []situation{
 	{"no fault", func(s *scene) { s.produce(1) }, ""},
-	{"lost response", func(s *scene) { s.lose("lose-answer") }, "answer was lost"},
+	{"lost response", func(s *scene) { s.lose("lose-response") }, "response was lost"},
 	{"lost request", func(s *scene) { s.lose("drop") }, ""},
 	{"rejected first batch", (*scene).rejectFirstBatch, ""},
 	{"repeat by the application", func(s *scene) { s.produce(2) }, ""},

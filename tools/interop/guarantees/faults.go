@@ -63,7 +63,7 @@ type fault struct {
 }
 
 func (r request) lostResponse() fault {
-	return fault{"response lost", responseLoss, "lose-answer api=" + r.api, true, nil}
+	return fault{"response lost", responseLoss, "lose-response api=" + r.api, true, nil}
 }
 
 // The conditions of errors.
@@ -71,7 +71,7 @@ const retriable, fatal = "after a retriable error", "after a fatal error"
 
 // errors returns a retriable and a fatal error, before and after the broker has executed the request.
 func (r request) errors() []fault {
-	before, after := "error api="+r.api, "error at=answer api="+r.api
+	before, after := "error api="+r.api, "error at=response api="+r.api
 	all := []fault{{"retriable error", retriable, before, false, r.retriable}, {"fatal error", fatal, before, false, r.fatal}}
 	if r.retriableAfter != nil {
 		all = slices.Insert(all, 1, fault{"executed, retriable error", retriable, after, true, r.retriableAfter})
@@ -91,7 +91,7 @@ func (r request) faults() []fault {
 
 // lookupFaults returns the faults of a request for a consumer's position. One is a response that outlasts each adapter's poll.
 func (r request) lookupFaults() []fault {
-	return append(r.faults(), fault{"slow response", "after a slow response", "delay at=answer for=12s api=" + r.api, false, nil})
+	return append(r.faults(), fault{"slow response", "after a slow response", "delay at=response for=12s api=" + r.api, false, nil})
 }
 
 // staleEpoch is the error of an OffsetFetch that a heartbeat has overtaken. Only a member of a KIP-848 group sends its epoch.
@@ -107,7 +107,7 @@ func (f fault) code(seed int) string {
 
 // check returns an error unless the outcomes of the proxy's hits show that the fault was the one in its name.
 func (f fault) check(outcomes []string) error {
-	succeeded := func(outcome string) bool { return strings.HasPrefix(outcome, "the broker answered ok") }
+	succeeded := func(outcome string) bool { return strings.HasPrefix(outcome, "the broker responded with ok") }
 	if f.executed && !slices.ContainsFunc(outcomes, succeeded) {
 		return fmt.Errorf("the broker has not executed the request: %q", outcomes)
 	}

@@ -179,7 +179,7 @@ func (s *scene) readFromNewLeader() (verdict, error) {
 	p := s.start()
 	must("open the consumer", p.assign(-1))
 	p.pollTo(0)
-	s.AddFault("delay api=OffsetForLeaderEpoch at=answer for=300ms times=all") // not every library sends it
+	s.AddFault("delay api=OffsetForLeaderEpoch at=response for=300ms times=all") // not every library sends it
 	s.WithFault("error api=Fetch partition=0 code="+notLeader, func() {
 		for range 2 {
 			w.write("P3")

@@ -161,7 +161,7 @@ func TestJudgeCommit(t *testing.T) {
 }
 
 func TestAFaultMustBeTheOneInItsName(t *testing.T) {
-	const executed, rejected = "the broker answered ok, but the answer was lost", "the broker answered CONCURRENT_TRANSACTIONS, but"
+	const executed, rejected = "the broker responded with ok, but the response was lost", "the broker answered CONCURRENT_TRANSACTIONS, but"
 	lost := addPartitions.lostResponse()
 	if err := lost.check([]string{rejected, executed}); err != nil {
 		t.Error(err)

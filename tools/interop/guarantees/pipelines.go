@@ -123,7 +123,7 @@ func (s *scene) rebalanceBeforeEndTxn() (verdict, error) {
 	concurrently(func() { first.commit(t) }, func() {
 		s.AwaitHit(hold)
 		first.Signal("STOP")
-		request := s.AddFault("delay api=OffsetFetch at=answer for=1ms")
+		request := s.AddFault("delay api=OffsetFetch at=response for=1ms")
 		second = s.worker("b")
 		for !s.HasHit(request) {
 			second.do("poll")

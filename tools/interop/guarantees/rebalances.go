@@ -51,7 +51,7 @@ func (s *scene) twoRebalancesBeforeEndTxn() (verdict, error) {
 // owner has got that partition twice in a row when rebalanceTwice calls release. It calls release earlier, and then again, if a
 // worker delays a rebalance.
 func (s *scene) rebalanceTwice(release func()) (owner, other *program) {
-	request := s.AddFault("delay api=OffsetFetch at=answer for=1ms")
+	request := s.AddFault("delay api=OffsetFetch at=response for=1ms")
 	earlier := s.worker("b")
 	stopEarlier := earlier.keepPolling()
 	defer stopEarlier()

@@ -130,7 +130,7 @@ func (s *scene) warmTransactor() *program {
 func (s *scene) loseOneOfTwoResponses() (verdict, error) {
 	p, usable := s.warmTransactor(), false
 	s.inject(produce.lostResponse(), "partition=0", func() {
-		s.WithFault("delay api=Produce partition=1 at=answer for=2s times=all", func() { usable = p.end(p.begin(), committed) })
+		s.WithFault("delay api=Produce partition=1 at=response for=2s times=all", func() { usable = p.end(p.begin(), committed) })
 	})
 	return s.finish(p, usable)
 }

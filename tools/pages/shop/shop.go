@@ -139,7 +139,7 @@ func (w *writer) double(ctx context.Context, record *kgo.Record) error {
 		return err
 	}
 	defer client.Close()
-	if err := post(ctx, w.Console+"/api/faults", map[string]string{"rule": "lose-answer api=Produce topic=" + Orders}, new(any)); err != nil {
+	if err := post(ctx, w.Console+"/api/faults", map[string]string{"rule": "lose-response api=Produce topic=" + Orders}, new(any)); err != nil {
 		return err
 	}
 	return client.ProduceSync(ctx, record).FirstErr()

@@ -111,7 +111,7 @@ func TestALoadDoesNotMixTransactionProtocols(t *testing.T) {
 func TestMarkersOfEmptyTransactionsDoNotVanish(t *testing.T) {
 	t.Parallel()
 	s, options := startForLoad(t, 1, verify.Bank)
-	s.Fault(t, "delay api=Fetch at=answer for=200ms times=all") // so that markers are written while the logs are read
+	s.Fault(t, "delay api=Fetch at=response for=200ms times=all") // so that markers are written while the logs are read
 	runSoundLoad(t, options, func() {
 		for i := range 40 {
 			openEmptyTransaction(t, s, fmt.Sprint("verify-empty-", i), time.Duration(i+1)*125*time.Millisecond)

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/schema/serde"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // Exit codes, the same for every command.
@@ -76,7 +76,7 @@ func (a *App) Report(ctx context.Context, err error) int {
 	}
 	text, hint := a.explainAccess(err)
 	// The error may quote names that clients have chosen.
-	fmt.Fprintf(a.Err, "oncelog: %s\n", phrase.PrintableLines(withPlainArguments(event.TodaysNames(text), a.Args)))
+	fmt.Fprintf(a.Err, "oncelog: %s\n", phrase.PrintableLines(withPlainArguments(apiname.InErrorText(text), a.Args)))
 	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hasAdvice := errors.As(err, &exit) && !errors.Is(err, errNoBroker) || errors.Is(err, serde.ErrNoAnswer)
 	needsAdvice := code == ExitUnreachable && !hasAdvice

@@ -25,12 +25,11 @@ func SendAct(ctx context.Context, file local.Control, act local.Act) (now local.
 		}
 		method = http.MethodPost
 	}
-	if file.PageID != "" { // a killed process leaves its file behind, and another process may have its port now
-		if err := confirmID(ctx, file.Control, file.PageID); errors.Is(err, errNoPage) {
-			return now, Failed(ExitUnreachable, "process %d of oncelog dev does not respond: %w", file.PID, err)
-		} else if err != nil {
-			return now, Failed(ExitFailed, "the cluster of this directory is not running: %w", err)
-		}
+	// A killed process leaves its file behind, and another process may have its port now.
+	if err := confirmID(ctx, file.Control, file.PageID); errors.Is(err, errNoPage) {
+		return now, Failed(ExitUnreachable, "process %d of oncelog dev does not respond: %w", file.PID, err)
+	} else if err != nil {
+		return now, Failed(ExitFailed, "the cluster of this directory is not running: %w", err)
 	}
 	target := "?" + url.Values{local.ClusterParameter: {file.ClusterID}}.Encode()
 	response, err := Page{Address: file.Control, Token: file.Token}.Do(ctx, method, target, body)

@@ -91,7 +91,6 @@ func (f *EventFlags) Read(ctx context.Context, client *kgo.Client, query url.Val
 		return all, Failed(ExitUnreachable, "--console: %s", strings.Join(all.Silent, "; "))
 	}
 	slices.SortStableFunc(all.Events, func(a, b event.Event) int { return cmp.Compare(a.At, b.At) })
-	event.Upgrade(all.Events)
 	return all, nil
 }
 

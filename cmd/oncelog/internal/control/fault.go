@@ -17,7 +17,6 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // FaultCommand returns the command "oncelog fault".
@@ -148,7 +147,7 @@ func listFaults(ctx context.Context, a *cli.App, f *cli.ControlFlags, method, pa
 	}
 	rows := make([][]string, 0, len(all.Rules))
 	for _, r := range all.Rules {
-		rows = append(rows, cli.Cells(r.ID, r.Matched, r.Hits, r.Lasting, event.TodaysNames(r.Line)))
+		rows = append(rows, cli.Cells(r.ID, r.Matched, r.Hits, r.Lasting, r.Line))
 	}
 	return a.Print(all, []string{"ID", "MATCHED", "HITS", "LASTING", "RULE"}, rows)
 }
@@ -160,8 +159,8 @@ func printHits(ctx context.Context, a *cli.App, f *cli.ControlFlags, path string
 	}
 	rows := make([][]string, 0, len(all.Hits))
 	for _, h := range all.Hits {
-		rows = append(rows, cli.Cells(h.N, h.At.Format("15:04:05.000"), h.RuleID, event.TodaysNames(string(h.Act)), h.Matched, h.API,
-			topicsOf(h.Event), h.Event.ClientID, h.Event.Node, event.OutcomeText(h.Outcome)))
+		rows = append(rows, cli.Cells(h.N, h.At.Format("15:04:05.000"), h.RuleID, string(h.Act), h.Matched, h.API,
+			topicsOf(h.Event), h.Event.ClientID, h.Event.Node, h.Outcome))
 	}
 	return a.Print(all, []string{"HIT", "TIME", "RULE", "ACT", "MATCH", "API", "TOPIC", "CLIENT", "NODE", "OUTCOME"}, rows)
 }

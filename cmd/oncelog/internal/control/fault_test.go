@@ -17,7 +17,7 @@ func TestANewRuleIsToldToWhomItConcerns(t *testing.T) {
 		_, _ = io.WriteString(w, `{"id": "1"}`)
 	}))
 	defer server.Close()
-	rule, err := fault.Parse("lose-answer api=Produce")
+	rule, err := fault.Parse("lose-response api=Produce")
 	if err != nil {
 		t.Fatal(err)
 	}

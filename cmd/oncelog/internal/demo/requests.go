@@ -3,12 +3,11 @@ package demo
 import (
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -84,7 +83,7 @@ func (c *Client) reportRejections(m *proxy.Message) error {
 			if p.ErrorCode == 0 {
 				continue
 			}
-			name := event.TodaysNames(kerr.TypedErrorForCode(p.ErrorCode).Message)
+			name := apiname.OfError(p.ErrorCode)
 			for _, key := range keys {
 				c.scene.Does(hostName(m.Event.Node), key, "rejects %s: %s", key, name)
 			}

@@ -19,7 +19,6 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A Plan defines one scene: its setup, the function that plays it, and its expected outcome.
@@ -168,7 +167,7 @@ func (sc *Scene) Fault(line string) (id string) {
 	sc.must(err)
 	id, err = sc.stage.faults.Add(rule)
 	sc.must(err)
-	sc.Breaks("network", "%s", event.TodaysNames(strings.Replace(rule.String(), string(rule.Act), rule.Act.Name(), 1)))
+	sc.Breaks("network", "%s", rule)
 	sc.working.Go(func() { sc.reportHits(id) })
 	return id
 }
@@ -180,7 +179,7 @@ func (sc *Scene) reportHits(id string) {
 		err := sc.stage.faults.Wait(sc.ctx, id, int64(reported+1))
 		for _, hit := range sc.stage.faults.Hits(id)[reported:] {
 			if reported++; reported == 1 || !sc.plan.Quiet {
-				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, event.OutcomeText(hit.Outcome))
+				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, hit.Outcome)
 			}
 		}
 		if err != nil {

@@ -26,7 +26,7 @@ type Control struct {
 	Bootstrap string `json:"bootstrap"`
 	PID       int    `json:"pid"`     // of the process that started the brokers
 	Control   string `json:"control"` // the URL to which an Act is sent
-	PageID    string `json:"page_id"` // of the server at Control; earlier releases wrote none
+	PageID    string `json:"page_id"` // of the server at Control
 	Token     string `json:"token"`   // required by Control; empty if none is
 	Now
 }

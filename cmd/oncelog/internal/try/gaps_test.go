@@ -213,7 +213,7 @@ func TestTwinsWithInputFromTransactions(t *testing.T) {
 			t.Parallel()
 			s := settingsOf(t, "twin")
 			s.TransactionalInput = c.counts
-			r, store := tryCases(t, s, "retries", c.faulty, "txn-input", "txn-input-stop", "lose-answer")
+			r, store := tryCases(t, s, "retries", c.faulty, "txn-input", "txn-input-stop", "lose-response")
 			acceptShortTry(t, r)
 			var junit strings.Builder
 			if err := report.JUnit(r, &junit, verdict.AtLeastOnce); err != nil {

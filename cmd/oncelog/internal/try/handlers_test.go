@@ -17,7 +17,7 @@ func TestAHandlerFailsAfterAnErrorThatLeftWorkUndone(t *testing.T) {
 		return &verdict.Run{Failure: f, Outcome: verdict.Kept, Traits: judge.Consumes, HandlerWrites: []story.Step{retry}}
 	}
 	undone := map[string]judge.Situations{"rows": judge.FailedWrite}
-	applied, long := run("lose-answer", "INSERT"), run("down-long", "INSERT")
+	applied, long := run("lose-response", "INSERT"), run("down-long", "INSERT")
 	for name, c := range map[string]struct {
 		runs      []*verdict.Run // the last is the one to repeat
 		unchecked bool

@@ -40,7 +40,7 @@ func describeRefusal(e *event.Event) string {
 	case e.Action == "version":
 		return story.InLine(e.Reason) + ". Upgrade the client library, or set it to a newer version of Kafka"
 	case slices.Contains(settingErrors, kerr.ErrorForCode(e.Code)):
-		reason := strings.TrimRight(kerr.TypedErrorForCode(e.Code).Message+": "+story.InLine(e.Reason), ":. ")
+		reason := strings.TrimRight(e.CodeName()+": "+story.InLine(e.Reason), ":. ")
 		return fmt.Sprintf("%s got %s. Change that setting of the client", kmsg.NameForKey(e.API), reason)
 	}
 	return ""

@@ -63,7 +63,7 @@ func TestTheDefaultBudgetTriesEachKind(t *testing.T) {
 		return plan.Failure{Act: act, Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: nth}}
 	}
 	failures := []plan.Failure{
-		{Act: plan.Nothing}, commit(plan.KillBefore, 1), commit("lose-answer", 1), commit(plan.KillApplied, 1),
+		{Act: plan.Nothing}, commit(plan.KillBefore, 1), commit("lose-response", 1), commit(plan.KillApplied, 1),
 	}
 	for isDefault, want := range map[bool]int{true: 3, false: 0} {
 		o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after")}

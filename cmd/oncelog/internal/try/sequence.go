@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -48,7 +49,7 @@ func (t *traffic) producedLocked(l *story.Line, r *kmsg.ProduceResponse) {
 			t.produced[at] = max(t.produced[at], bases[at]+int64(p.Records))
 		}
 		if code != 0 && code != kerr.RequestTimedOut.Code && code != kerr.NotEnoughReplicasAfterAppend.Code {
-			l.Parts[i].Rejected = kerr.TypedErrorForCode(code).Message
+			l.Parts[i].Rejected = apiname.OfError(code)
 		}
 	}
 }

@@ -91,11 +91,11 @@ func TestProgramsWithADatabase(t *testing.T) {
 	}{
 		{"adds", "ADD", plan.KillApplied, verdict.AtLeastOnce,
 			[]string{"AT LEAST ONCE", "order-1 is 200 in balances, but 100 without a failure"}},
-		{"adds once", "ONCE", "lose-answer", verdict.EffectivelyOnce, []string{"EFFECTIVELY ONCE"}},
+		{"adds once", "ONCE", "lose-response", verdict.EffectivelyOnce, []string{"EFFECTIVELY ONCE"}},
 		{"checks first", "ADD", "zombie", verdict.AtLeastOnce, []string{"order-1 is 10 in balances", "had checked for a duplicate"}},
 		{"swallows", "ONCE", "lose-request", verdict.AtMostOnce, []string{"order-1 is missing", "treated the record as done"}},
 		{"puts aside", "ONCE", "down", verdict.EffectivelyOnce, []string{"Put aside: in 1 run, a record went to failed"}},
-		{"never reconnects", "ADD", "lose-answer", verdict.AtLeastOnce, []string{"order-1 is 200 in balances", "only after a restart"}},
+		{"never reconnects", "ADD", "lose-response", verdict.AtLeastOnce, []string{"order-1 is 200 in balances", "only after a restart"}},
 		{"counts attempts", "ATTEMPT", plan.KillApplied, verdict.AtLeastOnce,
 			[]string{"DIFFERS", "It is: order-1|100|2", "order-1|100|1", "may include it twice", "--ignore '^"}},
 		{"refuses", "UNIQUE", plan.KillApplied, "", []string{"STOPS", "stops at order-1, which it had processed", "duplicate key", "***"}},
@@ -217,7 +217,7 @@ func TestCausesOutsideKafka(t *testing.T) {
 	}{
 		{"pays", "order", plan.KillApplied, call, ""},
 		{"pays", "order", "unavailable", call, "ignores-service-error"},
-		{"pays", "none", "lose-answer", call, "no-idempotency-key"},
+		{"pays", "none", "lose-response", call, "no-idempotency-key"},
 		{"pays", "process", plan.KillApplied, call, "key-changed-after-restart"},
 		{"pays", "counter", plan.KillBefore, last, "key-reused"},
 		{"unchecked", "", "reject", produce("receipts"), "gives-up"},
@@ -226,7 +226,7 @@ func TestCausesOutsideKafka(t *testing.T) {
 		{"outbox", "after", plan.KillApplied, produce("events"), "marked-after-send"},
 		{"outbox", "after", "reject", produce("events"), ""},
 		{"accepts", "early", "kill-unconfirmed", produce("accepted"), "responds-before-stored"},
-		{"accepts", "late", "lose-answer", post, "request-repeated"},
+		{"accepts", "late", "lose-response", post, "request-repeated"},
 		{"accepts", "late", "kill-accepted", post, "request-repeated or nothing"},
 	} {
 		t.Run(fmt.Sprint(c.program, " ", c.argument, " ", c.act), func(t *testing.T) {
@@ -269,7 +269,7 @@ func TestAProducerThatDoesNotRememberIsNotKilled(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "producer")
 	s.Inputs = nil
-	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: "lose-answer", Step: story.Step{API: "Produce", Topic: "orders", Nth: 1}})
+	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: "lose-response", Step: story.Step{API: "Produce", Topic: "orders", Nth: 1}})
 	says(t, r, "a crash (the program starts over)")
 }
 

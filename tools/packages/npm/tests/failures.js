@@ -4,7 +4,7 @@ const { Kafka, logLevel } = require('kafkajs')
 const oncelog = require('oncelog')
 
 async function duplicate(kafka, topic) {
-  await kafka.fault(`lose-answer api=Produce topic=${topic}`)
+  await kafka.fault(`lose-response api=Produce topic=${topic}`)
   const producer = new Kafka({ brokers: [kafka.bootstrap], logLevel: logLevel.NOTHING, retry: { initialRetryTime: 10 } }).producer()
   await producer.connect()
   await producer.send({ topic, messages: [{ value: 'one' }] })

@@ -21,7 +21,7 @@ test('what is missing is named', async () => {
 
 test('stop fails if a fault has not happened, and ends the broker', async () => {
   const kafka = await oncelog.start()
-  await assert.rejects(kafka.fault('loose-answer'), /lose-answer/)
+  await assert.rejects(kafka.fault('loose-response'), /lose-response/)
   await kafka.fault('drop topic=odrers')
   await assert.rejects(kafka.stop(), /never happened/)
   assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })

@@ -8,7 +8,7 @@ module.exports = ({ describe, it, before }) => describe('together', { concurrenc
   it('fails', async () => assert.deepEqual(await kafka.records('orders', 2), []))
   it('passes', async () => {
     // kafka.fault refuses the concurrent tests of Vitest.
-    await fetch(`${kafka.console}/api/faults`, { method: 'POST', body: '{"rule": "lose-answer api=Produce topic=orders"}' })
+    await fetch(`${kafka.console}/api/faults`, { method: 'POST', body: '{"rule": "lose-response api=Produce topic=orders"}' })
     await fetch(`${kafka.console}/api/records`, { method: 'POST', body: '{"topic": "orders", "value": "a", "idempotent": false}' })
   })
 })

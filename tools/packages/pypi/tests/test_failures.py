@@ -18,7 +18,7 @@ def shared():
         yield broker
 
 def duplicate(kafka, topic):
-    kafka.fault(f"lose-answer api=Produce topic={topic}")
+    kafka.fault(f"lose-response api=Produce topic={topic}")
     command = [oncelog.BINARY, "produce", topic, "--no-idempotence", "-b", kafka.bootstrap]
     subprocess.run(command, input=b"one", check=True)
     assert len(kafka.records(topic)) == 1

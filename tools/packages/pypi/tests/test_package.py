@@ -114,7 +114,7 @@ def test_a_hold_that_holds_nothing_has_not_happened(kafka, rule):
 
 
 def test_a_wrong_rule_is_rejected(kafka):
-    with pytest.raises(RuntimeError, match="lose-answer"):
+    with pytest.raises(RuntimeError, match="lose-response"):
         kafka.fault("loose-answer api=Produce")
 
 

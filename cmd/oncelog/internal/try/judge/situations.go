@@ -4,10 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/internal/apiname"
 )
 
 // Situations is a set of circumstances in which a faulty program does harm. A run checks a hazard only if its requests
@@ -152,7 +151,7 @@ func (x *exposure) atFault() Situations {
 	// Without a response, the program cannot tell a lost write from one that has arrived.
 	uncertain := UncertainWrite.when(!hit.ExpectsResponse() && !hit.Hangs)
 	killedWaiting := hit.Hangs && !x.KilledInOutage && x.has(func(l *story.Line) bool { return l.Change == story.Killed })
-	redirected := slices.Contains(hit.Codes, kerr.NotLeaderForPartition.Message)
+	redirected := slices.Contains(hit.Codes, apiname.NotLeader)
 	if killedWaiting || redirected {
 		return 0 // The program's own code saw no error.
 	}

@@ -43,7 +43,7 @@ func scripted(t *testing.T, script string) *Observation {
 		"blocked": {Act: fault.Drop, Hangs: true}, "applied": {Act: fault.LoseAnswer, Hangs: true},
 		"dropped": {Act: fault.Drop}, "unanswered": {Act: fault.LoseAnswer}, "held": {Act: fault.Hold, AnsweredMs: 100},
 		"rejected": {Act: "error", Codes: []string{"RECORD_LIST_TOO_LARGE"}}, "429": {Act: fault.Hold, Codes: []string{"429"}},
-		"moved": {Act: "error", Codes: []string{"NOT_LEADER_FOR_PARTITION"}}, "": {},
+		"moved": {Act: "error", Codes: []string{"NOT_LEADER_OR_FOLLOWER"}}, "": {},
 		"timeout": {Act: "error", AtResponse: true, Codes: []string{"REQUEST_TIMED_OUT"}},
 	}
 	e := &Observation{Outputs: []string{"topic"}, Services: []string{"PAY"}, UsualCommits: true, Producer: !strings.Contains(script, "fetch")}

@@ -47,7 +47,7 @@ func TestChoose(t *testing.T) {
 		if f.Act == KillApplied {
 			t.Errorf("a producer would write all again after: %s", f)
 		}
-		if f.Act == "lose-answer" && f.Step.API == "Produce" {
+		if f.Act == "lose-response" && f.Step.API == "Produce" {
 			t.Errorf("with acks=0 there is no answer: %s", f)
 		}
 	}
@@ -72,7 +72,7 @@ func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
 	l := &Learned{ServiceSteps: ServiceSteps(lines, []string{"DB"}, []string{"DB"})}
 	chosen := Choose(l, &config.Settings{Inputs: []string{"orders"}})
 	for _, line := range lines[:encryptedSteps] {
-		for _, act := range []Act{KillApplied, "lose-request", "lose-answer"} {
+		for _, act := range []Act{KillApplied, "lose-request", "lose-response"} {
 			if f := (Failure{Act: act, Step: line.Steps[0]}); !slices.Contains(chosen, f) {
 				t.Errorf("this is not tried: %s", f)
 			}
@@ -108,7 +108,7 @@ func TestATransactionHasTwoSteps(t *testing.T) {
 				t.Errorf("%s: %s", work, f)
 			}
 		}
-		for _, want := range []string{"zombie INSERT", "down INSERT", "kill-applied COMMIT", "lose-answer COMMIT", "lose-request COMMIT"} {
+		for _, want := range []string{"zombie INSERT", "down INSERT", "kill-applied COMMIT", "lose-response COMMIT", "lose-request COMMIT"} {
 			if !slices.Contains(got, want) {
 				t.Errorf("%s: the plan lacks %s", work, want)
 			}

@@ -62,7 +62,7 @@ func TestASeedKeepsItsFailures(t *testing.T) {
 	for _, f := range Choose(l, s)[1:] {
 		got = append(got, f.Act)
 	}
-	want := []Act{"kill-overtaken", KillBefore, KillApplied, "lose-answer", Pause, "reject", "rebalance-amid-input", "stop"}
+	want := []Act{"kill-overtaken", KillBefore, KillApplied, "lose-response", Pause, "reject", "rebalance-amid-input", "stop"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
@@ -65,6 +66,10 @@ func (f Failure) IsBeside(s *config.Settings) bool {
 
 // An Act is the name of a kind of failure, such as "kill-before".
 type Act string
+
+// UnmarshalText sets a to the act with the given name. The kind "lose-response" has the name of its
+// fault, which a saved try may spell in another way.
+func (a *Act) UnmarshalText(name []byte) error { return (*fault.Act)(a).UnmarshalText(name) }
 
 // The acts that other code refers to.
 const (
@@ -209,7 +214,7 @@ func (k *Kind) RuleFor(s *story.Step) string {
 	}
 	uncommitted := "drop" // the work arrives, but its commit does not
 	if s.API == "Produce" || s.Service != "" {
-		uncommitted = "lose-answer"
+		uncommitted = "lose-response"
 	}
 	return strings.NewReplacer("{moved}", moved, "{uncommitted}", uncommitted).Replace(k.rule) + s.Match()
 }

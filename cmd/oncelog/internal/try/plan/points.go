@@ -56,7 +56,7 @@ var defaultPoints = map[Act]points{
 	"reject-stopped":       firstWrite | eachOutput,
 	"stop":                 firstWrite | firstCommit | firstFetch,
 	"lose-request":         eachEnd | unknownSteps | lookup | firstCommit,
-	"lose-answer":          eachEnd | unknownSteps | txnEnd | txnOffsets | firstPost,
+	"lose-response":        eachEnd | unknownSteps | txnEnd | txnOffsets | firstPost,
 	"move":                 firstWrite | txnOffsets,
 	"rebalance-amid-input": firstFetch | txnEnd,
 	Pause:                  eachWrite | firstCommit | txnOffsets,

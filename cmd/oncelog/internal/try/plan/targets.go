@@ -69,7 +69,7 @@ func (l *Learned) HandlerWrites(lines []story.Line) (all []story.Step) {
 // LeavesWorkUndone reports whether f is an error that keeps a write from being applied.
 func (f Failure) LeavesWorkUndone() bool {
 	atWork := slices.Contains([]string{"Produce", story.APIRequest, story.APICall}, f.Step.API)
-	prevents := f.Kind().Survived && f.Act != "lose-answer" && f.Act != TimedOut
+	prevents := f.Kind().Survived && f.Act != "lose-response" && f.Act != TimedOut
 	return prevents && atWork && !f.Step.OnlyReads()
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 	"github.com/oncelog/oncelog/internal/page"
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 //go:embed report.css
@@ -87,7 +86,7 @@ func (p *htmlPage) effect(e *verdict.Effect) error {
 		p.Put("<p>%s</p>\n", text)
 	}
 	if p.result.Untried > 0 {
-		p.Put("<p><b>%s</b>%s</p>\n", p.result.Shortfall(), stillOpen(e)+event.TodaysNames(p.result.NeverTried()))
+		p.Put("<p><b>%s</b>%s</p>\n", p.result.Shortfall(), stillOpen(e)+p.result.NeverTried())
 	}
 	p.Put("</section>\n")
 	return nil

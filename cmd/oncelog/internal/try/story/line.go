@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // The API names of lines and steps that are not Kafka requests.
@@ -104,7 +103,7 @@ func (l *Line) HitBy(rule *fault.Rule) {
 	l.Fault = rule.String()
 	l.Act = rule.Act
 	l.Hangs = rule.Then == "hang"
-	l.AtResponse = rule.Act == fault.Error && rule.At == "answer"
+	l.AtResponse = rule.Act == fault.Error && rule.At == "response"
 	l.HeldBack = rule.Act == fault.Hold && rule.Times == 0 // the rules of failures hit only once
 }
 
@@ -288,12 +287,12 @@ func (l *Line) String() string {
 	}
 	switch {
 	case len(l.Codes) > 0:
-		b.WriteString(" → " + event.TodaysNames(strings.Join(l.Codes, ", ")))
+		b.WriteString(" → " + strings.Join(l.Codes, ", "))
 	case l.AnsweredMs == 0 && l.ExpectsResponse():
 		b.WriteString(" → no response")
 	}
 	if l.Fault != "" {
-		b.WriteString(" (" + strings.Replace(event.TodaysNames(l.Fault), " at=answer", " at=response", 1) + ")")
+		b.WriteString(" (" + l.Fault + ")")
 	}
 	return b.String()
 }

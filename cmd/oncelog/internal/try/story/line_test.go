@@ -25,15 +25,3 @@ func TestALineCountsThePartsThatItOmits(t *testing.T) {
 		t.Errorf("%q, want %q", l.String(), want)
 	}
 }
-
-func TestALineHasTodaysNames(t *testing.T) {
-	for want, l := range map[string]Line{
-		"EndTxn: commit → no response (lose-response api=EndTxn)": {API: "EndTxn", Fault: "lose-answer api=EndTxn"},
-		"EndTxn: commit → no response (kill at=response)":         {API: "EndTxn", Fault: "kill at=answer"},
-		"Produce → NOT_LEADER_OR_FOLLOWER":                        {API: "Produce", Codes: []string{"NOT_LEADER_FOR_PARTITION"}},
-	} {
-		if got := l.String(); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}

@@ -32,7 +32,7 @@ var families = []family{
 	{"pauses", []plan.Act{plan.Pause, plan.LongPause}, sawChange(story.Paused)},
 	{"rebalances", []plan.Act{"rebalance", "rebalance-amid-input", plan.RebalanceAtWrite}, func(r *Run) bool { return r.shows(judge.Rebalance) }},
 	{"lost requests", []plan.Act{"lose-request"}, nil},
-	{"lost responses", []plan.Act{"lose-answer"}, nil},
+	{"lost responses", []plan.Act{"lose-response"}, nil},
 	{"rejected writes", []plan.Act{"reject", "reject-long", plan.RejectOvertaken}, nil},
 	{"rejected writes amid a backlog", []plan.Act{plan.Backlog}, nil},
 	{"write timeouts", []plan.Act{plan.TimedOut}, nil},

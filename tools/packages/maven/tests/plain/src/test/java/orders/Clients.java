@@ -34,7 +34,7 @@ final class Clients {
 
     /** Stores a record twice: a producer without idempotence retries after a lost response. */
     static void writeDuplicate(Broker kafka, String topic) throws Exception {
-        kafka.fault("lose-answer api=Produce topic=" + topic);
+        kafka.fault("lose-response api=Produce topic=" + topic);
         stores(kafka, topic);
     }
 
