@@ -140,7 +140,8 @@ func (s *Schema) CheckStored(text string) error {
 	return nil
 }
 
-// LegacyText returns the text that earlier releases stored for the same Protobuf input. It returns "" for other kinds.
+// LegacyText returns another text that a registry can have stored for the same Protobuf input.
+// It returns "" for other kinds.
 func (s *Schema) LegacyText(normalize bool) string {
 	if file, ok := s.language.(*protobuf.Schema); ok {
 		return file.LegacyText(normalize)
@@ -148,8 +149,8 @@ func (s *Schema) LegacyText(normalize bool) string {
 	return ""
 }
 
-// ResemblesLegacy reports whether s is a Protobuf schema that can be mistaken for the text that earlier releases, which
-// dropped custom options, stored for another schema.
+// ResemblesLegacy reports whether s is a Protobuf schema that can be mistaken for the LegacyText of
+// another schema, which lacks custom options.
 func (s *Schema) ResemblesLegacy() bool {
 	file, ok := s.language.(*protobuf.Schema)
 	return ok && file.ResemblesLegacy()

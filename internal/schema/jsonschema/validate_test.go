@@ -155,7 +155,7 @@ func TestReferencesAreNeverFetched(t *testing.T) {
 }
 
 // A JSON Schema with an invalid pattern, keyword value or reference fails Check, but can still be parsed and compared,
-// and its records can be read, because earlier releases stored such schemas.
+// and its records can be read, because a registry can have stored such schemas.
 func TestMistakesOfNewSchemas(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"pattern":"("}`:                        `"(" is not a regular expression`,

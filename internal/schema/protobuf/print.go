@@ -18,7 +18,7 @@ const maxNumber = 1<<29 - 1
 type printer struct {
 	parser.Result
 	normalized bool     // also sorts unordered parts
-	legacy     bool     // writes options as earlier releases did; see Schema.LegacyText
+	legacy     bool     // writes options in the form of Schema.LegacyText
 	files      *fileSet // only if normalized
 }
 

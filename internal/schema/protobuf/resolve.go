@@ -69,7 +69,7 @@ func newFileSet(file *source, references map[string]string) (*fileSet, error) {
 		return nil, err
 	}
 	for _, path := range slices.Sorted(maps.Keys(references)) {
-		if err := s.load(path); err != nil { // no file imports it, and earlier releases ignored such a reference
+		if err := s.load(path); err != nil { // no file imports it, and a stored schema can have such a reference
 			file.refusal = err
 		}
 	}

@@ -96,8 +96,8 @@ func (s *Schema) Normalized() string {
 	return printer{Result: s.files.root.Result, normalized: true, files: s.files}.file()
 }
 
-// LegacyText returns the text that earlier releases stored for the same input. They dropped the custom options of descriptors, and
-// did not normalize the names and values of options.
+// LegacyText returns another text that a registry can have stored for the same input. It lacks the
+// custom options of descriptors, and the names and values of its options are not normalized.
 func (s *Schema) LegacyText(normalize bool) string {
 	switch {
 	case s.descriptor != nil:
@@ -109,12 +109,12 @@ func (s *Schema) LegacyText(normalize bool) string {
 }
 
 // ResemblesLegacy reports whether custom options are defined for the file but it uses none. Such a file looks like the
-// text that earlier releases stored for a descriptor that does use them, because they dropped those options.
+// LegacyText of a descriptor that does use them.
 func (s *Schema) ResemblesLegacy() bool {
 	return len(s.files.extensions) > 0 && !s.files.root.usesOptions
 }
 
-// CheckSyntax returns an error for a file with an edition. ParseStored accepts such a file, because earlier releases stored it.
+// CheckSyntax returns an error for a file with an edition. ParseStored accepts such a file, because it can be in the stored data.
 func (s *Schema) CheckSyntax() error {
 	if s.files.root.hasEdition() {
 		return errEdition

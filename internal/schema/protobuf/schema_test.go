@@ -220,7 +220,7 @@ func TestCustomOptionsSurviveDescriptors(t *testing.T) {
 		t.Errorf("normalized twice: got %s, want %s", again.Normalized(), s.Normalized())
 	}
 	if legacy := posted.LegacyText(false); strings.Contains(legacy, "(") {
-		t.Errorf("earlier releases stored no custom options, but got %s", legacy)
+		t.Errorf("the legacy text has no custom options, but got %s", legacy)
 	}
 }
 
