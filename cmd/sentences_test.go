@@ -11,18 +11,16 @@ import (
 )
 
 // readers lists the files that may parse human-readable messages, each with the reason: another library offers no other
-// way to distinguish its errors, or earlier releases recorded some facts only as text.
+// way to distinguish its errors, or stored data has some facts only as text.
 var readers = map[string]string{
-	"internal/auth/stores.go":                    "crypto/x509 and pkcs12",
-	"testkit/console/send.go":                    "franz-go",
-	"protocol/connfail/tls.go":                   "crypto/tls has no type for the alerts of the other side",
-	"internal/schema/protobuf/source.go":         "bufbuild/protocompile",
-	"cmd/oncelog/internal/cli/exit.go":           "cobra",
-	"cmd/oncelog/internal/cli/topics.go":         "franz-go repeats the message of a broker",
-	"cmd/oncelog/internal/try/story/released.go": "runs that earlier releases stored",
-	"conformance/verify/check_records.go":        "stored histories have Kafka's error codes only in the text of an error",
-	"protocol/record/zstd.go":                    "klauspost/compress",
-	"internal/textfile/json.go":                  "encoding/json",
+	"internal/auth/stores.go":             "crypto/x509 and pkcs12",
+	"testkit/console/send.go":             "franz-go",
+	"protocol/connfail/tls.go":            "crypto/tls has no type for the alerts of the other side",
+	"internal/schema/protobuf/source.go":  "bufbuild/protocompile",
+	"cmd/oncelog/internal/cli/exit.go":    "cobra",
+	"cmd/oncelog/internal/cli/topics.go":  "franz-go repeats the message of a broker",
+	"conformance/verify/check_records.go": "stored histories have Kafka's error codes only in the text of an error",
+	"protocol/record/zstd.go":             "klauspost/compress",
 }
 
 // messageFields lists the fields and methods that hold human-readable messages.

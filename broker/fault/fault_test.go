@@ -181,7 +181,7 @@ func TestAFileIsLinesOrJSON(t *testing.T) {
 		`[{"nth": 1}]`:                                "rule 1: unknown fault",
 		"drop\ndrop topic=M\xfcller":                  "line 2: the rule is not UTF-8",
 		"[{\"act\": \"drop\",\n\"topic\": \"\xfc\"}]": "line 2: not UTF-8",
-		"\xff\xfed\x00r\x00o\x00p":                    "line 1: half a character of UTF-16",
+		"\xff\xfed\x00r\x00o\x00p":                    "line 1: unknown fault",
 		`{"act": "drop"}`:                             "line 1:",
 		strings.Repeat("drop\n", MaxRules+1):          "line 257: more than 256",
 		strings.Repeat("#", MaxFile+1):                "at most 1048576 are allowed",

@@ -142,8 +142,12 @@ func ParseFile(content []byte) ([]Rule, error) {
 }
 
 func parseJSON(content []byte) ([]Rule, error) {
+	text, err := textfile.ReadAll(bytes.NewReader(content), MaxFile)
+	if err != nil {
+		return nil, err
+	}
 	var objects []map[string]any
-	d := json.NewDecoder(textfile.NewReader(bytes.NewReader(content), MaxFile))
+	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	if err := d.Decode(&objects); err != nil {
 		return nil, fmt.Errorf("rules in JSON must be an array of objects: %w", err)

@@ -38,13 +38,13 @@ var Forms = map[string]Writer{
 // FormNames returns the names of the output formats, sorted and separated by commas.
 func FormNames() string { return strings.Join(slices.Sorted(maps.Keys(Forms)), ", ") }
 
-// maxLine bounds a line of a report, in bytes: its JSON may be one line.
-const maxLine = 256 << 20
+// maxReport bounds a report, in bytes.
+const maxReport = 256 << 20
 
 // Read reads a report that was written as JSON.
 func Read(r io.Reader) (conformance.Report, error) {
 	var report conformance.Report
-	if err := textfile.DecodeDocument(r, maxLine, &report); err != nil {
+	if err := textfile.DecodeDocument(r, maxReport, &report); err != nil {
 		return report, fmt.Errorf("%w: %w", ErrNotAReport, err)
 	}
 	if report.Schema != conformance.SchemaVersion {

@@ -62,7 +62,7 @@ func TestJSONReadsBack(t *testing.T) {
 	if again, err := Read(strings.NewReader(saved)); err != nil || !reflect.DeepEqual(again, back) {
 		t.Errorf("saved by an editor it reads back as %+v, %v", again, err)
 	}
-	if _, err := Read(strings.NewReader(strings.Replace(written, `"seed": 7`, `"seed": "7"`, 1))); err == nil || !strings.Contains(err.Error(), "line 6: seed must be a number, not text") {
+	if _, err := Read(strings.NewReader(strings.Replace(written, `"seed": 7`, `"seed": "7"`, 1))); err == nil || !strings.Contains(err.Error(), "line 6: json: cannot unmarshal string into Go struct field Report.seed") {
 		t.Errorf("a wrong field: %v, want its line", err)
 	}
 	for name, text := range map[string]string{"another version": `{"schema": 2}`, "no report": `[]`, "nothing": ``} {

@@ -222,9 +222,9 @@ func TestAFileOfKeysIsReadAtOnce(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"\uFEFF" + string(keys) + "\r\n": "",
-		"{\x00":                          "file:///keys: the file is UTF-16, save it as UTF-8",
-		"{\r\n\"keys\": [\r\n{,":         "file:///keys: line 3: not JSON",
-		"":                               "file:///keys: the file is empty",
+		"{\x00":                          "file:///keys: line 1: invalid character",
+		"{\r\n\"keys\": [\r\n{,":         "file:///keys: line 3: invalid character",
+		"":                               "file:///keys: line 1: unexpected end of JSON input",
 		`{"kty": "EC"}`:                  "file:///keys has no keys",
 	} {
 		s, err := NewSASL(ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file:///keys", "sasl.oauthbearer.expected.audience": "kafka"}), []string{OAuthBearer}, nil, nil,

@@ -1,11 +1,8 @@
 // Package textfile reads text files in the forms that editors save.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
-//
 // A leading byte-order mark is skipped, and a line may end with LF, CRLF or CR. UTF-16 with a byte-order mark, as
 // PowerShell 5 writes it, is converted. Any other text that is not UTF-8 is rejected, with the line number, because two
-// different names in another encoding can become equal when read as UTF-8. Files are streamed, and at most one line is
-// held in memory.
+// different names in another encoding can become equal when read as UTF-8.
 //
 // Apart from decoding JSON, the package does not interpret the lines.
 package textfile
@@ -17,10 +14,10 @@ import (
 	"fmt"
 	"io"
 	"unicode/utf8"
-)
 
-// ErrUTF16 indicates that a text seems to be in UTF-16, but has no byte-order mark.
-var ErrUTF16 = errors.New("the file is UTF-16, save it as UTF-8")
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
 
 // ErrNotUTF8 indicates that a line is in another encoding, such as Latin-1.
 var ErrNotUTF8 = errors.New("not UTF-8, save the file as UTF-8")
@@ -36,28 +33,43 @@ func (e *LineError) Unwrap() error { return e.Err }
 
 // A Scanner reads a text line by line, like a bufio.Scanner. It also returns blank lines; see Blank.
 type Scanner struct {
-	source  *converter
 	lines   *bufio.Scanner
 	maxLine int
 	bytes   bool // lines may be in any encoding
 	number  int
+	partial int // bytes at the start of an incomplete line that contain no terminator
 	line    []byte
 	err     error
 }
 
 // NewScanner returns a Scanner that reads from r. A line of more than maxLine bytes is an error.
 func NewScanner(r io.Reader, maxLine int) *Scanner {
-	source := &converter{in: bufio.NewReader(r)}
-	lines := bufio.NewScanner(source)
+	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
 	const lineEnd = 2 // bytes of CRLF
 	lines.Buffer(make([]byte, 0, min(maxLine+lineEnd, 64<<10)), maxLine+lineEnd)
-	lines.Split(splitLine)
-	return &Scanner{source: source, lines: lines, maxLine: maxLine}
+	s := &Scanner{lines: lines, maxLine: maxLine}
+	s.split(splitLine, lineEnd)
+	return s
+}
+
+// split makes s find lines with find, whose terminators have at most longest bytes. A bufio.Scanner
+// passes the whole incomplete line after each read, so searching all of it would take quadratic time.
+func (s *Scanner) split(find bufio.SplitFunc, longest int) {
+	s.lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		advance, rest, err := find(data[s.partial:], atEOF)
+		if advance == 0 {
+			s.partial = max(0, len(data)-longest)
+			return 0, nil, err
+		}
+		skipped := s.partial
+		s.partial = 0
+		return skipped + advance, data[:skipped+len(rest)], err
+	})
 }
 
 // EndLinesAt sets end as the only line terminator. It must be called before Scan.
 func (s *Scanner) EndLinesAt(end string) {
-	s.lines.Split(func(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	s.split(func(data []byte, atEOF bool) (advance int, line []byte, err error) {
 		if i := bytes.Index(data, []byte(end)); i >= 0 {
 			return i + len(end), data[:i], nil
 		}
@@ -65,7 +77,7 @@ func (s *Scanner) EndLinesAt(end string) {
 			return len(data), data, nil
 		}
 		return 0, nil, nil
-	})
+	}, len(end))
 }
 
 // TakeBytes makes the scanner accept lines that are not valid UTF-8 unchanged, for binary data.
@@ -86,18 +98,9 @@ func (s *Scanner) Scan() bool {
 	}
 	s.number++
 	line := s.lines.Bytes()
-	if s.number == 1 {
-		if !s.bytes && looksUTF16(line) {
-			s.err = ErrUTF16
-			return false
-		}
-		line = bytes.TrimPrefix(line, []byte("\uFEFF"))
-	}
 	switch {
 	case len(line) > s.maxLine:
 		s.err = s.tooLong(s.number)
-	case s.source.order != nil && !utf8.Valid(line):
-		s.err = &LineError{s.number, errHalfCharacter}
 	case !s.bytes && !utf8.Valid(line):
 		s.err = &LineError{s.number, ErrNotUTF8}
 	default:
@@ -141,9 +144,6 @@ func size(n int) string {
 	return fmt.Sprintf("%d bytes", n)
 }
 
-// looksUTF16 reports whether exactly one of the first two bytes is zero, as in UTF-16 text that starts with an ASCII character.
-func looksUTF16(line []byte) bool { return len(line) > 1 && (line[0] == 0) != (line[1] == 0) }
-
 // splitLine is a bufio.SplitFunc for lines that end with LF, CRLF or CR.
 func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	end := bytes.IndexByte(data, '\n')
@@ -167,44 +167,32 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	return 0, nil, nil // the LF of a CRLF may follow
 }
 
-// Clean returns text without a byte-order mark and with an LF at the end of each line. It does not require valid UTF-8,
-// and is meant for formats that need only ASCII, such as PEM.
-func Clean(text []byte) (clean []byte, err error) {
-	lines := NewScanner(bytes.NewReader(text), 2*len(text)) // UTF-16 can grow when converted to UTF-8
-	lines.TakeBytes()
-	for lines.Scan() {
-		clean = append(append(clean, lines.Bytes()...), '\n')
+// Clean returns text in UTF-8, without a byte-order mark, and with LF for each line end. It does not
+// require valid UTF-8, and is meant for formats that need only ASCII, such as PEM.
+func Clean(text []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	return bytes.ReplaceAll(text, []byte("\r"), []byte("\n")), err
+}
+
+// ReadAll reads a text of at most limit bytes, and returns it as Clean does. A line that is not
+// valid UTF-8 is a *LineError.
+func ReadAll(r io.Reader, limit int) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	if err != nil {
+		return nil, err
 	}
-	return clean, lines.Err()
-}
-
-// A reader presents the lines of a Scanner as one stream.
-type reader struct {
-	scanner *Scanner
-	line    []byte // includes the LF
-	read    int    // bytes of line that were already returned
-}
-
-// NewReader returns a reader that yields the text of r in UTF-8, without a byte-order mark, and with an LF at the end
-// of every line, including the last. Its errors are those of a Scanner with the limit maxLine.
-func NewReader(r io.Reader, maxLine int) io.Reader {
-	return &reader{scanner: NewScanner(r, maxLine)}
-}
-
-func (r *reader) Read(p []byte) (int, error) {
-	if len(p) == 0 {
-		return 0, nil
+	if len(text) > limit {
+		return nil, fmt.Errorf("the file is longer than %s", size(limit))
 	}
-	if r.read == len(r.line) {
-		if !r.scanner.Scan() {
-			if err := r.scanner.Err(); err != nil {
-				return 0, err
-			}
-			return 0, io.EOF
+	if text, err = Clean(text); err != nil {
+		return nil, err
+	}
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; !utf8.Valid(line) {
+			return nil, &LineError{number, ErrNotUTF8}
 		}
-		r.line, r.read = append(append(r.line[:0], r.scanner.Bytes()...), '\n'), 0
 	}
-	n := copy(p, r.line[r.read:])
-	r.read += n
-	return n, nil
+	return text, nil
 }

@@ -9,8 +9,9 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 )
 
 // The names by which the path of a field can begin.
@@ -80,38 +81,30 @@ func isEncoded(b []byte) bool {
 	if len(b) < 4 || b[0] == '{' && b[1] != 0 {
 		return false
 	}
-	return namesSchema(b) || utf16Order(b) != nil || compressionOf(b) != ""
+	return namesSchema(b) || utf16Of(b) != nil || compressionOf(b) != ""
 }
 
-// utf16Order returns the byte order if b begins like UTF-16: with a byte-order mark, or with two Latin characters.
-func utf16Order(b []byte) binary.ByteOrder {
+// utf16Of returns the encoding if b begins like UTF-16: with a byte-order mark, or with two Latin characters.
+func utf16Of(b []byte) encoding.Encoding {
 	switch {
 	case len(b) < 4 || len(b)%2 != 0:
 		return nil
 	case b[0] == 0xff && b[1] == 0xfe, b[0] >= '\t' && b[1] == 0 && b[2] >= '\t' && b[3] == 0:
-		return binary.LittleEndian
+		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
 	case b[0] == 0xfe && b[1] == 0xff, b[0] == 0 && b[1] >= '\t' && b[2] == 0 && b[3] >= '\t':
-		return binary.BigEndian
+		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
 	}
 	return nil
 }
 
 // fromUTF16 returns b as UTF-8, or nil if it is not text in UTF-16.
 func fromUTF16(b []byte) []byte {
-	order := utf16Order(b)
-	if order == nil {
+	utf16 := utf16Of(b)
+	if utf16 == nil {
 		return nil
 	}
-	text := make([]byte, 0, len(b)/2)
-	for ; len(b) > 0; b = b[2:] {
-		r := rune(order.Uint16(b))
-		if utf16.IsSurrogate(r) && len(b) >= 4 {
-			b = b[2:]
-			r = utf16.DecodeRune(r, rune(order.Uint16(b)))
-		}
-		text = utf8.AppendRune(text, r)
-	}
-	if text = bytes.TrimSuffix(bytes.TrimPrefix(text, []byte("\uFEFF")), []byte{0}); !isText(text) {
+	text, err := utf16.NewDecoder().Bytes(b)
+	if text = bytes.TrimSuffix(text, []byte{0}); err != nil || !isText(text) {
 		return nil
 	}
 	return text

@@ -32,10 +32,8 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 			}
 			first = lines.Line()
 		}
-		switch {
-		case strings.Contains(line, "\x00"):
-			return nil, textfile.ErrUTF16 // UTF-16 without a byte-order mark
-		case !utf8.ValidString(line):
+		// UTF-16 without a mark is valid UTF-8. All its names would be unknown, so the broker would start with the defaults.
+		if !utf8.ValidString(line) || strings.Contains(line, "\x00") {
 			return nil, &textfile.LineError{Line: lines.Line(), Err: textfile.ErrNotUTF8}
 		}
 		setting += line

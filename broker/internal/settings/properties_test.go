@@ -41,7 +41,7 @@ func TestReadPropertiesAsPeopleSaveThem(t *testing.T) {
 	for file, want := range map[string]string{
 		"node.id=1\r\nlog.dirs=/data/M\xfcller\r\n": "line 2: not UTF-8, save the file as UTF-8",
 		"a=1,\\\n2,\\\n\xfc":                        "line 3: not UTF-8, save the file as UTF-8",
-		"n\x00o\x00d\x00e\x00":                      "the file is UTF-16, save it as UTF-8",
+		"n\x00o\x00d\x00e\x00":                      "line 1: not UTF-8, save the file as UTF-8",
 		"a=1\nlog.dirs=C:\\users":                   `line 2: log.dirs: \u must be followed by four hexadecimal digits; write a backslash as \\`,
 	} {
 		if got, err := ReadProperties(strings.NewReader(file)); err == nil || err.Error() != want {

@@ -75,8 +75,8 @@ func csvObject(names, row []string, header, line int) (map[string]string, error)
 // openCSV detects the separator, reads the column names, and returns a reader for the remaining rows. Spreadsheets use
 // commas, semicolons or tabs, and some declare the separator in a first line such as "sep=;".
 func openCSV(in io.Reader) (rows *csv.Reader, names []string, err error) {
-	text := bufio.NewReaderSize(in, MaxInputLine)
-	header, _ := text.Peek(MaxInputLine) // rows.Read reports any error
+	text := bufio.NewReaderSize(in, maxHeader)
+	header, _ := text.Peek(maxHeader) // rows.Read reports any error
 	header, below, _ := bytes.Cut(bytes.TrimLeft(header, "\n"), []byte("\n"))
 	rows = csv.NewReader(text)
 	rows.FieldsPerRecord = -1 // the caller checks the count and reports the line
@@ -134,5 +134,5 @@ func errCSVTitle(line int, title string) error {
 	return &textfile.LineError{Line: line, Err: fmt.Errorf("%q is a title; delete this line, because the first one must name the columns", title)}
 }
 
-// MaxInputLine limits the bytes of a CSV header, and of a line in the --data file of oncelog try.
-const MaxInputLine = 1 << 20
+// maxHeader limits the bytes of a CSV header that are searched for the separator.
+const maxHeader = 1 << 20

@@ -293,7 +293,7 @@ func (f *produceFlags) lines(in io.Reader) *textfile.Scanner {
 func (f *produceFlags) inputError(err error) error {
 	var line *textfile.LineError
 	switch {
-	case errors.As(err, &line), errors.Is(err, textfile.ErrUTF16):
+	case errors.As(err, &line):
 		return cli.Usage("%w", f.named(err))
 	case err != nil:
 		return fmt.Errorf("read standard input: %w", err)

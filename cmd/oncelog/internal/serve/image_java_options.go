@@ -3,7 +3,6 @@ package serve
 import (
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"slices"
@@ -93,11 +92,7 @@ func readSmallFile(path string) (text []byte, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	text, err = io.ReadAll(io.LimitReader(textfile.NewReader(file, maxSmallFile), maxSmallFile+1))
-	if len(text) > maxSmallFile {
-		return nil, fmt.Errorf("%s is longer than %d bytes", path, maxSmallFile)
-	}
-	if err != nil {
+	if text, err = textfile.ReadAll(file, maxSmallFile); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil

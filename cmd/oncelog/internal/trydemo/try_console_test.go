@@ -75,9 +75,9 @@ func TestAKeyAndAValueGetOneLinkFromEachReader(t *testing.T) {
 
 func TestOtherMistakesGetNoAdviceOnTheConsoleProducer(t *testing.T) {
 	for _, c := range []struct{ name, text, keyField, cause string }{
-		{"fixture", `{"topc":"orders","value":"a"}`, "", `field "topc" is not known`},
+		{"fixture", `{"topc":"orders","value":"a"}`, "", `unknown field "topc"`},
 		{"fixture", `{"value":"a"}`, "", "topic is missing"},
-		{"fixture", "{\"topic\":\"orders\"}\t{\"topc\":\"receipts\"}", "", `field "topc" is not known`},
+		{"fixture", "{\"topic\":\"orders\"}\t{\"topc\":\"receipts\"}", "", `unknown field "topc"`},
 		{"fixture", "# orders", "", "must be a JSON object"},
 		{"fixture", "topics:\n  - orders", "", "must be a JSON object"},
 		{"fixture", "topic,value\norders,a", "", "must be a JSON object"},

@@ -24,8 +24,11 @@ import (
 	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
-// maxFixture limits the size of a fixture in --data. Each run holds its input in memory.
-const maxFixture = 16 << 20
+// These limit the size of --data. Each run holds its input in memory.
+const (
+	maxFixture = 16 << 20
+	maxCSV     = 64 << 20
+)
 
 // tryOptions returns the options of oncelog try for the settings, including the input that it reads from --data.
 func tryOptions(s *config.Settings) (o try.Options, err error) {
@@ -47,7 +50,7 @@ func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err
 	}
 	defer file.Close()
 	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
-		input, err = readCSVWithKey(textfile.NewReader(file, records.MaxInputLine), s.KeyField)
+		input, err = readCSVWithKey(file, s.KeyField)
 	} else {
 		d := &jsonData{settings: s, topics: map[string]bool{}}
 		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
@@ -96,7 +99,11 @@ func readTryFixture(s *config.Settings, r io.Reader) (*fixture.Prepared, error) 
 
 // readCSVWithKey reads CSV rows as records whose key is the named column, or the first column if column is empty.
 func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
-	input, err := records.ReadCSVRecords(in)
+	text, err := textfile.ReadAll(in, maxCSV)
+	if err != nil {
+		return nil, err
+	}
+	input, err := records.ReadCSVRecords(bytes.NewReader(text))
 	if err != nil || column == "" {
 		return input, err
 	}

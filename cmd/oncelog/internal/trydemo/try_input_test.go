@@ -67,7 +67,7 @@ func TestReadInputWithAKeyField(t *testing.T) {
 		{"a.jsonl", `{"topic":"news"}`, "topic", "", `news={"topic":"news"}`},
 		{"a.jsonl", `{"topic":"news","id":"a","group":"b"}`, "", "", "--key-field NAME"},
 		{"a.json", "[{\n  \"id\": \"a\"\n}]", "id", "", `a={"id":"a"}`},
-		{"a.jsonl", `{"id":"a",}`, "id", "", "line 1: not JSON at column 11"},
+		{"a.jsonl", `{"id":"a",}`, "id", "", "line 1: invalid character"},
 		{"a.jsonl", `{"id":NaN}`, "id", "", "invalid character 'N'"},
 		{"a.jsonl", "{\"id\":\"\xfc\"}", "id", "", "not UTF-8"},
 		{"a.csv", "amount,id\n1,a\n", "id", "", `a={"amount"`},
