@@ -18,7 +18,8 @@ import (
 
 // WaitFor waits until a group has read all committed records that are in the topics now. If a Fault has affected the
 // last commit, it also waits until the client has received a successful response, or logs a note if the client does not retry.
-// If the topics have no new records, it first waits 200 ms for one. It follows a stream processor through its repartition topics.
+// If the topics have no new records, it first waits 200 ms for one. If they have none at all, it waits
+// until the group exists. It follows a stream processor through its repartition topics.
 func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) error {
 	s.faults.failures.named.Add(group, topics...)
 	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
@@ -41,9 +42,10 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 	return committed, err
 }
 
-// Records waits until a topic has count committed records, and returns the oldest ones, sorted by partition and offset.
-// If there are more, it logs a note. A count of 0 returns all current records; use that to find duplicates.
-// Committed records behind an open transaction are included.
+// Records returns the records of a topic that a read_committed consumer gets, sorted by partition
+// and offset. With a count, it first waits until there are that many, and returns all that are there.
+// With a count of 0, it returns an error if the topic does not exist. It then waits up to 2 s for open
+// transactions, and until the timeout if committed records lie behind one.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
 	s.faults.failures.named.Add("", topic)
 	err = s.await(func(c *await.Cluster) (err error) {

@@ -5,10 +5,11 @@
 //
 //	group.go        a group has read topics, as package progress measures it
 //	input.go        input that arrives during or after such a wait
+//	empty.go        such a wait for topics without records
 //	repartition.go  follows the group through its repartition topics
 //	members.go      a group has a number of members, which fetch their partitions
-//	records.go      a topic has a number of committed records; oldest.go chooses among them
-//	unstable.go     reads the committed records behind the last stable offset
+//	records.go      a topic has a number of committed records
+//	unstable.go     the transactions at which such a read stops
 //	late.go         records that arrive after a read; reads.go remembers reads and waits
 //	transaction.go  a transaction has ended
 //	commits.go      the client has had the response to its last commit, despite a fault
@@ -22,7 +23,7 @@
 //	inputTime, lateInputTime     for input that a producer has not sent yet
 //	fetchTimeout, pollTimeout    for members that do not fetch
 //	retryTime                    for a client whose commit has failed
-//	markerTime, coordinatorTime  for a transaction that hides records from a read
+//	openTime                     for a transaction at which a read stops
 package await
 
 import (

@@ -164,8 +164,8 @@ func TestAGroupHasReadAllThatIsCommitted(t *testing.T) {
 					if missing := s.hasRead("billing"); !strings.Contains(missing, "has committed ") {
 						t.Errorf("at offset %d: %q, want that a record is missing", test.at-1, missing)
 					}
-					s.commit("billing", test.at)
 				}
+				s.commit("billing", test.at)
 				if missing := s.hasRead("billing"); missing != "" {
 					t.Errorf("at offset %d: %s", test.at, missing)
 				}
@@ -230,7 +230,8 @@ func TestWhatIsMissingIsSaid(t *testing.T) {
 		}
 		open := s.transaction("pay", 1)
 		want(records("orders", 5), "orders has 4 committed records instead of 5; "+
-			"transaction pay is open, and read_committed consumers stop at its first record")
+			"transaction pay is open, and read_committed consumers stop at its first record. "+
+			"End the transaction before the read. If its producer was killed, skip its timeout with clock")
 		want(records("order", 5), "topic order does not exist; did you mean orders?")
 		ended := func(id string) string {
 			return s.within(func(ctx context.Context) error {
@@ -344,6 +345,7 @@ func TestDeletedRecordsAreNotWaitedFor(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onStage(t, func(s stage) {
 				s.produce(s.client(), 5)
+				s.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 				ended := make(chan error, 1)
 				go func() { ended <- s.server.WaitFor(s.Context(), "billing", "orders") }()
 				time.Sleep(time.Second)

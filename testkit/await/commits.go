@@ -1,10 +1,11 @@
 package await
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,45 +27,40 @@ type confirmation struct {
 	subject commits.Subject
 	topics  []string // of a group
 
-	last int64 // the number of the newest request at the first poll, or -1; later commits do not count, but retries do
-	open []commits.Unconfirmed
-	err  error // why the wait has ended early
+	retry time.Duration // retryTime, or less if the timeout is short
+	last  int64         // the number of the newest request at the first poll, or -1; later commits do not count, but retries do
+	open  []commits.Unconfirmed
 }
 
-// confirmCommits waits until the commits that the broker has stored have had a successful response, which a fault can
-// prevent. It calls Note for those that have had none, also at the timeout: the service may be correct, and only have a
-// longer timeout than the wait. It returns an error only if ctx is canceled.
-func (c *Cluster) confirmCommits(ctx context.Context, subject commits.Subject, topics []string) error {
-	w, err := c.awaitCommits(ctx, subject, topics)
-	if err == nil {
-		w.note()
-	}
-	return err
-}
-
-// awaitCommits is confirmCommits without the notes.
+// awaitCommits waits until the commits that the broker has stored have had a successful response,
+// which a fault can prevent, or until their clients have had the time to repeat them.
 func (c *Cluster) awaitCommits(ctx context.Context, subject commits.Subject, topics []string) (*confirmation, error) {
-	w := &confirmation{Cluster: c, subject: subject, topics: topics, last: -1}
-	if w.err = c.until(ctx, w.done, timeWasOver); errors.Is(w.err, context.Canceled) {
-		return nil, w.err
-	}
-	return w, nil
+	w := &confirmation{Cluster: c, subject: subject, topics: topics, retry: min(retryTime, timeLeft(ctx)/2), last: -1}
+	return w, c.until(ctx, w.done, w.missing)
 }
 
 func timeWasOver(context.Context) string { return "the time was over" }
 
-// note calls Note for the commits that are unconfirmed at the end of the wait.
+// note calls Note for the commits that are unconfirmed after a successful wait. A correct service
+// may ignore a commit that has failed.
 func (w *confirmation) note() {
-	if w.err != nil && len(w.open) == 0 {
-		w.notef("could not check whether a fault has hit the last commit: %v", w.err)
+	for _, text := range w.texts() {
+		w.notef("%s", text)
 	}
-	var texts []string
+}
+
+func (w *confirmation) missing(context.Context) string {
+	return cmp.Or(strings.Join(w.texts(), "; "), "the time was over before the last commit could be checked")
+}
+
+// texts describes the first few unconfirmed commits.
+func (w *confirmation) texts() (texts []string) {
 	for _, u := range w.open {
 		if text := w.text(u); len(texts) < maxNamed && !slices.Contains(texts, text) {
 			texts = append(texts, text)
-			w.notef("%s", text)
 		}
 	}
+	return texts
 }
 
 func (w *confirmation) done(ctx context.Context) (bool, error) {
@@ -91,7 +87,7 @@ func (w *confirmation) done(ctx context.Context) (bool, error) {
 		if u.AnyGroup {
 			return false
 		}
-		return u.State == commits.Waiting || u.State == commits.Failed && u.Idle < retryTime ||
+		return u.State == commits.Waiting || u.State == commits.Failed && u.Idle < w.retry ||
 			u.State == commits.Held && u.Due < timeLeft(ctx)
 	}), nil
 }
@@ -119,7 +115,7 @@ func (w *confirmation) report(ctx context.Context) (commits.Report, error) {
 	return commits.Read(&response.Coordinators[0].UnknownTags)
 }
 
-// text returns the note about a commit that is unconfirmed at the end of the wait.
+// text describes a commit that is unconfirmed at the end of the wait.
 func (w *confirmation) text(u commits.Unconfirmed) string {
 	request := fmt.Sprintf("its %s request", u.API)
 	if u.Rule.ID != "" {

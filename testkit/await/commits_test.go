@@ -2,13 +2,16 @@ package await_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,6 +29,24 @@ func (n *notebook) expect(after time.Duration, note string, wait func(context.Co
 	took, notes := time.Since(began), n.take()
 	if err != nil || took < after || took > after+100*time.Millisecond || !strings.Contains(notes, note) || note == "" && notes != "" {
 		n.Errorf("%v after %v with the notes %q; want success after %v with %q", err, took, notes, after, note)
+	}
+}
+
+// atTimeout is when a wait of a notebook gives up.
+const atTimeout = 4500 * time.Millisecond
+
+// expectFailure checks that wait fails after the given time, with a MissingError that contains the texts, and without notes.
+func (n *notebook) expectFailure(after time.Duration, wait func(context.Context) error, texts ...string) {
+	n.Helper()
+	ctx, cancel := context.WithTimeout(n.Context(), 5*time.Second)
+	defer cancel()
+	began := time.Now()
+	err := wait(ctx)
+	took, notes := time.Since(began), n.take()
+	lacks := func(text string) bool { return !strings.Contains(err.Error(), text) }
+	isExplained := errors.As(err, new(*await.MissingError)) && !slices.ContainsFunc(texts, lacks)
+	if !isExplained || took < after || took > after+100*time.Millisecond || notes != "" {
+		n.Errorf("%v after %v with the notes %q; want a failure after %v with %q", err, took, notes, after, texts)
 	}
 }
 
@@ -54,7 +75,7 @@ func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
 		{"lose-answer", never, 2 * time.Second, "client kgo has seen a failure of its OffsetCommit request, which rule 1 (lose-response) has hit"},
 		{"lose-answer times=2", time.Second, 3 * time.Second, unrepeated},
 		{"lose-answer then=hang", 3 * time.Second, 3 * time.Second, ""},
-		{"lose-answer then=hang", never, 4500 * time.Millisecond, "is still waiting for the response"},
+		{"lose-answer then=hang", never, atTimeout, "is still waiting for the response"},
 		{"close at=answer", time.Second, time.Second, ""},
 		{"error at=answer code=REBALANCE_IN_PROGRESS", never, 2 * time.Second, unrepeated},
 		{"delay at=answer for=200ms", never, 200 * time.Millisecond, "may have given up"},
@@ -79,7 +100,11 @@ func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
 						ends = c.ends
 					}
 					notes.expect(0, "", s.waitFor("other"))
-					notes.expect(ends, c.note, wait)
+					if c.ends == atTimeout {
+						notes.expectFailure(atTimeout, wait, c.note, "a shorter timeout")
+					} else {
+						notes.expect(ends, c.note, wait)
+					}
 				})
 			})
 		}
@@ -207,19 +232,71 @@ func TestAWaitLastsUntilALateDuplicateIsStored(t *testing.T) {
 	}
 }
 
-func TestACheckOfNothingHasANote(t *testing.T) {
+func TestAWaitForAMissingGroupFails(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 		s.commit("billing", 0)
 		left := func(group string) func(context.Context) error {
 			return func(ctx context.Context) error { return s.server.WaitForMembers(ctx, group, 0) }
 		}
-		notes.expect(inputTime, "group biling does not exist; did you mean billing?", s.waitFor("biling"))
+		const missing = "group biling does not exist; did you mean billing?"
+		notes.expectFailure(atTimeout, s.waitFor("biling"), "orders has no committed records, and "+missing)
 		notes.expect(inputTime, "orders has no committed records; flush", s.waitFor("billing"))
-		notes.expect(0, "group biling does not exist", left("biling"))
+		notes.expectFailure(atTimeout, left("biling"), missing)
 		notes.expect(0, "", left("billing"))
-		notes.expect(0, "topic order does not exist; did you mean orders?", s.read("order", 0, ""))
-		notes.expect(0, "", s.read("orders", 0, ""))
+		for _, protocol := range protocols { // a group without offsets outlasts its members
+			member := s.member(protocol, protocol)
+			s.members(protocol, 1)
+			member.Close()
+			notes.expect(0, "", left(protocol))
+		}
+	})
+}
+
+func TestAWaitForAMissingGroupCoversTheInputThatArrives(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.after(time.Second, func() { s.write("orders") })
+		s.after(2*time.Second, func() { s.commit("billing", 0) })
+		s.after(3*time.Second, func() { s.commit("billing", 1) })
+		notes.expect(3*time.Second, "", s.waitFor("billing"))
+	})
+}
+
+func TestAWaitForATransactionFailsWhileItsCommitHangs(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.server.Fault(s.T, "lose-response then=hang api=EndTxn")
+		producer := s.transaction("pay", 1)
+		s.after(0, func() { s.end(producer, kgo.TryCommit) })
+		synctest.Wait()
+		notes.expectFailure(atTimeout, s.waitForOutcome(false), "is still waiting for the response to its EndTxn request")
+	})
+}
+
+func TestAShortWaitAllowsLessTimeForARetry(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.produce(s.client(), 1)
+		s.commit("other", 1)
+		s.server.Fault(s.T, "lose-response api=OffsetCommit")
+		s.commitOnce(0)
+		if missing, noted := s.hasRead("billing"), notes.take(); missing != "" || !strings.Contains(noted, "has not repeated") {
+			s.Errorf("%q with the notes %q", missing, noted)
+		}
+	})
+}
+
+func TestAWaitFailsIfItCannotCheck(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.produce(s.client(), 1)
+		s.commit("billing", 1)
+		s.server.Fault(s.T, "error api=FindCoordinator client=oncelog-wait code=GROUP_AUTHORIZATION_FAILED nth=2 times=all")
+		cluster := await.Cluster{Client: s.client(kgo.ClientID(await.ClientID))}
+		if err := cluster.Group(s.Context(), "billing", "orders"); !errors.Is(err, kerr.GroupAuthorizationFailed) {
+			s.Errorf("got %v, want the error of the request for the commits", err)
+		}
 	})
 }
 

@@ -22,6 +22,7 @@ type reading struct {
 	cluster  *Cluster
 	examiner *diagnosis.Examiner      // set at the timeout
 	emptied  map[progress.Place]int64 // the ends at the call, if all records before them were deleted
+	idle     progress.Group           // set if the group has had nothing to consume
 }
 
 // Group waits until a group has consumed the topics: its committed offsets are past every committed record that existed
@@ -35,7 +36,10 @@ type reading struct {
 // acknowledged or given up.
 //
 // If a fault has hit the last commit, Group also waits until the client has had a successful response or has left. It calls
-// Note if that does not happen, and if there was nothing to consume.
+// Note if the client does not repeat a failed commit.
+//
+// If there is nothing to consume, Group waits until the group exists and may read the topics, and
+// calls Note unless they look like unused retry topics.
 func (c *Cluster) Group(ctx context.Context, group string, topics ...string) error {
 	r := &reading{Reading: progress.NewReading(c.Client, group, topics), cluster: c}
 	if len(topics) == 0 {
@@ -62,7 +66,7 @@ func (r *reading) wait(ctx context.Context) error {
 			return err
 		}
 		if !rewound {
-			r.noteEmptyTopics(ctx)
+			r.noteEmptyTopics()
 			w.note()
 			return nil
 		}
@@ -78,11 +82,14 @@ func (r *reading) awaitInput(ctx context.Context) error {
 	if err == nil && !done {
 		err = r.cluster.until(ctx, r.done, r.missing)
 	}
-	if err != nil || !arrived {
+	if err == nil && arrived {
+		r.Extend() // the producer was not flushed, so more batches may have followed the first
+		err = r.cluster.until(ctx, r.done, r.missing)
+	}
+	if err != nil || r.hasConsumed() {
 		return err
 	}
-	r.Extend() // the producer was not flushed, so more batches may have followed the first
-	return r.cluster.until(ctx, r.done, r.missing)
+	return r.awaitReader(ctx)
 }
 
 // awaitResults waits for the group's repartition topics, and for the responses to its commits. It reports whether the
@@ -107,49 +114,14 @@ func (r *reading) awaitResults(ctx context.Context) (w *confirmation, rewound bo
 }
 
 // hasRewound reports whether the group is no longer done. The commit that follows a failed one has a lower offset if the
-// service does its work again. hasRewound calls Note if it cannot tell, and returns an error only if ctx is canceled.
+// service does its work again.
 func (r *reading) hasRewound(ctx context.Context) (rewound bool, err error) {
 	err = r.cluster.until(ctx, func(ctx context.Context) (bool, error) {
 		done, err := r.done(ctx)
 		rewound = err == nil && !done
 		return true, err
-	}, timeWasOver)
-	if err != nil && !errors.Is(err, context.Canceled) {
-		r.cluster.notef("could not check whether %s has gone back to an earlier offset: %v", r.Group, err)
-		return false, nil
-	}
+	}, func(context.Context) string { return r.Group + " has read everything, but only when the time was over" })
 	return rewound, err
-}
-
-// noteEmptyTopics calls Note if the wait has succeeded although the group has consumed no record of the topics.
-func (r *reading) noteEmptyTopics(ctx context.Context) {
-	for p := range r.Ends {
-		if r.At[p] > r.emptied[p] {
-			return
-		}
-	}
-	text := r.Topics[0] + " has no committed records"
-	if len(r.Topics) > 1 {
-		text = strings.Join(r.Topics, " and ") + " have no committed records"
-	}
-	group, err := progress.Describe(ctx, r.cluster.Client, r.Group)
-	switch {
-	case err == nil && r.isIdleSideTopic(group):
-		return
-	case err == nil && group.State == progress.Dead: // the note is useful without this part
-		text += ", and " + r.cluster.noSuchGroup(ctx, r.Group)
-	default:
-		text += "; flush the producer before you wait"
-	}
-	r.cluster.notef("the wait has checked nothing: %s", text)
-}
-
-// isIdleSideTopic reports whether the topics, which are empty, are ones that a correct test may not use, such as retry
-// topics: the group subscribes to them, and an earlier wait of the test has covered its input.
-func (r *reading) isIdleSideTopic(group progress.Group) bool {
-	subscribes := func(m progress.Member) bool { return len(m.Subscribed(r.Topics)) == len(r.Topics) }
-	hadInput := func(in input) bool { return in.wasNew && !slices.Contains(r.Topics, in.topic) }
-	return slices.ContainsFunc(group.Members, subscribes) && slices.ContainsFunc(r.cluster.Reads.uncheckedInputs(), hadInput)
 }
 
 func (r *reading) done(ctx context.Context) (bool, error) {

@@ -30,7 +30,7 @@ const (
 	maxCount = 1_000_000
 	// maxMembers is more than any group has.
 	maxMembers = 100_000
-	// maxResponseBytes bounds the records that one request holds, as sizeOf counts them, and maxHeldBytes those of all requests.
+	// maxResponseBytes bounds the records that one request holds, as keep counts them, and maxHeldBytes those of all requests.
 	maxResponseBytes, maxHeldBytes = 32 << 20, 64 << 20
 	// collectInterval is the number of record bytes that large reads may add between two garbage collections.
 	collectInterval = 8 << 20
@@ -57,8 +57,8 @@ type handler struct {
 //
 //	GET /api/wait/group?group=billing&topic=orders    returns 204 once the group has read the topic; repeat topic= for several
 //	GET /api/wait/group?group=billing&members=2       returns 204 once the group has that many members, and they fetch
-//	GET /api/wait/records?topic=receipts&count=3      returns the oldest committed records: a JSON array of a fixture.Record each;
-//	                                                  without a count, all current records
+//	GET /api/wait/records?topic=receipts&count=3      returns all records once there are that many: a JSON array of a fixture.Record each;
+//	                                                  without a count, a missing topic has the status 404
 //	GET /api/wait/unread?topic=receipts               returns 204, with a note if the topic has grown since the last read or wait
 //	GET /api/wait/transaction?id=pay-1                returns an Ended
 //
@@ -131,7 +131,7 @@ func (h *handler) collectAfter(bytes int64) {
 func checkHeld(own, all int64, grows bool) error {
 	switch {
 	case own > maxResponseBytes:
-		return badRequestf("the records take more than %d MiB: ask for a lower count, or read them with a consumer", maxResponseBytes>>20)
+		return badRequestf("the records take more than %d MiB: read them with a consumer", maxResponseBytes>>20)
 	case all > maxHeldBytes && grows:
 		return errNoMemory
 	}
@@ -164,6 +164,8 @@ func codeOf(err error) int {
 	var missing *MissingError
 	var invalid badRequest
 	switch {
+	case errors.As(err, new(noTopicError)):
+		return http.StatusNotFound
 	case errors.As(err, &missing):
 		return http.StatusGatewayTimeout
 	case errors.As(err, &invalid):

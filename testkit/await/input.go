@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/sleep"
@@ -144,14 +143,14 @@ func (c *Cluster) noteLateInput(ctx context.Context, topic string) {
 	})
 	if late != nil {
 		c.notef("the input %s grew after the last wait for %s began, so that wait has not covered offset %d of partition %d. "+
-			"If the test checks the result of that record, flush the producer first, and then wait", topic, in.group, late.Offset, late.Partition)
+			"If the test checks the result of that record, flush the producer first, and then wait", topic, in.group, late.offset, late.partition)
 	} else if err != nil {
 		c.notef("could not check whether %s has got records since the last wait: %v", topic, err)
 	}
 }
 
 // expectInput repeats recordBehind for an input until it finds a record, or none is expected any more.
-func (c *Cluster) expectInput(ctx context.Context, in input) (late *kgo.Record, end position, err error) {
+func (c *Cluster) expectInput(ctx context.Context, in input) (late *place, end position, err error) {
 	for {
 		if late, end, err = c.recordBehind(ctx, in.topic, in.awaited); late != nil || err != nil {
 			return late, end, err

@@ -199,17 +199,15 @@ func TestAWaitForAnEmptyRetryTopic(t *testing.T) {
 	t.Parallel()
 	const nothing = "the wait has checked nothing: retries has no committed records"
 	for _, c := range []struct {
-		hasInput   bool
-		subscribed string
-		want       []string
+		hasInput bool
+		want     []string
 	}{
-		{true, "retries", nil},
-		{true, "orders", []string{nothing}},
-		{false, "retries", []string{nothing}},
+		{true, nil},
+		{false, []string{nothing}},
 	} {
 		expectNotes(t, func(s stage, _ *notebook) {
 			s.must(s.server.EnsureTopic(s.Context(), "retries", 1))
-			s.client(kgo.ConsumerGroup("again"), kgo.ConsumeTopics(c.subscribed), kgo.DisableAutoCommit())
+			s.client(kgo.ConsumerGroup("again"), kgo.ConsumeTopics("retries"), kgo.DisableAutoCommit())
 			s.must(s.server.WaitForMembers(s.Context(), "again", 1))
 			if c.hasInput {
 				s.write("orders")
@@ -218,4 +216,13 @@ func TestAWaitForAnEmptyRetryTopic(t *testing.T) {
 			s.must(s.server.WaitFor(s.Context(), "again", "retries"))
 		}, c.want...)
 	}
+}
+
+func TestAWaitForAnEmptyTopicThatTheGroupDoesNotReadFails(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		s.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("receipts"))
+		s.members("billing", 1)
+		notes.expectFailure(atTimeout, s.waitFor("billing"), "no member of billing subscribes to orders")
+	})
 }

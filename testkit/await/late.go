@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +25,7 @@ func (c *Cluster) NoteUnread(ctx context.Context, topic string) {
 	c.Reads.update(topic, func(t *topicState) { t.readChecked = true })
 	if late, _, err := c.recordBehind(ctx, topic, state.read); late != nil {
 		c.notef("%s has got committed records since the test last read it, such as offset %d of partition %d. "+
-			"The test has not checked them%s", topic, late.Offset, late.Partition, c.lateCause(ctx, state))
+			"The test has not checked them%s", topic, late.offset, late.partition, c.lateCause(ctx, state))
 	} else if err != nil {
 		c.notef("could not check whether %s has got records since it was read: %v", topic, err)
 	}
@@ -47,33 +47,51 @@ func (c *Cluster) lateCause(ctx context.Context, state topicState) string {
 	return ": the service may write after it commits"
 }
 
-// recordBehind returns the oldest committed record of a topic from a position on, or nil, and the end of the topic. Both
-// are zero if the topic of the position was deleted.
-func (c *Cluster) recordBehind(ctx context.Context, topic string, from position) (late *kgo.Record, end position, err error) {
-	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, count: 1}
-	r.startOver(from.id)
-	for partition, offset := range from.at {
-		r.at[partition] = cursor{next: offset}
-	}
+// A place is the position of a record in a topic.
+type place struct {
+	partition int32
+	offset    int64
+}
+
+// errFound ends the search for a record.
+var errFound = errors.New("a record was found")
+
+// recordBehind returns the place of a committed record of a topic from a position on, or nil, and
+// the end of the topic. Both are zero if the topic of the position was deleted.
+func (c *Cluster) recordBehind(ctx context.Context, topic string, from position) (late *place, end position, err error) {
+	r := c.newRecords(topic, 0)
+	maps.Copy(r.at, from.at)
 	err = c.until(ctx, func(ctx context.Context) (bool, error) {
 		topics, err := r.admin.ListTopicsWithInternal(ctx, topic)
-		switch detail := topics[topic]; {
+		switch r.detail = topics[topic]; {
 		case err != nil:
 			return false, err
-		case errors.Is(detail.Err, kerr.UnknownTopicOrPartition), detail.Err == nil && detail.ID != from.id:
+		case errors.Is(r.detail.Err, kerr.UnknownTopicOrPartition), r.detail.Err == nil && r.detail.ID != from.id:
 			return true, nil
-		case detail.Err != nil:
-			return false, detail.Err
-		default:
-			end.id = detail.ID
-			return true, r.read(ctx, detail)
+		case r.detail.Err != nil:
+			return false, r.detail.Err
 		}
+		end.id = r.detail.ID
+		late, err = r.findAny(ctx)
+		return true, err
 	}, timeWasOver)
-	if found := r.result.sorted(); len(found) > 0 {
-		late = found[0]
-	}
 	end.at = r.ends
 	return late, end, err
+}
+
+// findAny returns the place of a committed record from r.at on, also behind a transaction, or nil.
+func (r *records) findAny(ctx context.Context) (found *place, err error) {
+	err = r.read(ctx, func(one *kgo.Record) error {
+		found = &place{one.Partition, one.Offset}
+		return errFound
+	})
+	if found != nil {
+		return found, nil
+	}
+	if err == nil {
+		err = r.examine(ctx)
+	}
+	return r.hidden(), err
 }
 
 // heldWrite returns a note if a rule holds a Produce request for the topic, and otherwise "".

@@ -50,10 +50,14 @@ func TestNotesAtTheEndOfATest(t *testing.T) {
 		then func(stage)
 		note string
 	}{
-		"nothing":    {func(stage) {}, ""},
-		"write":      {func(s stage) { s.produce(s.client(), 1) }, late},
-		"commit":     {func(s stage) { s.end(s.transaction("pay", 1), kgo.TryCommit) }, late},
-		"abort":      {func(s stage) { s.end(s.transaction("pay", 1), kgo.TryAbort) }, ""},
+		"nothing": {func(stage) {}, ""},
+		"write":   {func(s stage) { s.produce(s.client(), 1) }, late},
+		"commit":  {func(s stage) { s.end(s.transaction("pay", 1), kgo.TryCommit) }, late},
+		"abort":   {func(s stage) { s.end(s.transaction("pay", 1), kgo.TryAbort) }, ""},
+		"behind an open transaction": {func(s stage) {
+			s.transaction("pay", 1)
+			s.produce(s.client(), 1)
+		}, "since the test last read it, such as offset 2"},
 		"read again": {func(s stage) { s.produce(s.client(), 1); s.keys("orders", 0) }, ""},
 		"open at the read": {func(s stage) {
 			open := s.transaction("pay", 1)

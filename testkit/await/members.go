@@ -33,7 +33,7 @@ const (
 
 // Members waits until a group has exactly the given number of members, all partitions are assigned, and each member
 // fetches its partitions. A record that is written next then reaches the group, even with auto.offset.reset=latest.
-// With 0, it waits until all members have left, and calls Note if the group does not exist.
+// With 0, it waits until the group exists and all members have left.
 //
 // If a member has not fetched 5 s after the assignment, Members succeeds and passes the member's name to Note. Only oncelog
 // reports fetches: with another broker, Members succeeds once the partitions are assigned, and calls Note as well.
@@ -46,9 +46,6 @@ func (c *Cluster) Members(ctx context.Context, group string, members int) error 
 	}
 	for _, d := range j.doubts {
 		c.notef("%s", d.text)
-	}
-	if !j.existed {
-		c.notef("the wait has checked nothing: %s", c.noSuchGroup(ctx, group))
 	}
 	return nil
 }
@@ -71,7 +68,7 @@ func (j *joining) done(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	if j.want == 0 || j.now.State != progress.Stable {
-		return j.want == 0, nil
+		return j.want == 0 && j.existed, nil
 	}
 	unassigned, err := j.unassigned(ctx)
 	if err != nil {
@@ -174,7 +171,7 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 	}
 	const unchecked = "could not check that the members of %s fetch: %v; a consumer that uses latest may miss the next records"
 	if err != nil { // the next description finds another coordinator
-		return []doubt{{fmt.Sprintf(unchecked, j.group, progress.Plain(err)), pollTimeout}}, nil
+		return []doubt{{fmt.Sprintf(unchecked, j.group, progress.Plain(err)), -1}}, nil
 	}
 	report, ok := fetching.Response[fetching.Report](&response.UnknownTags)
 	switch {

@@ -76,14 +76,8 @@ func (s *Reads) update(topic string, change func(*topicState)) {
 // remember stores where r has ended.
 func (s *Reads) remember(r *records) {
 	var end position
-	if r.known && !r.result.more {
-		end = position{r.id, map[int32]int64{}}
-		for partition, offset := range r.ends {
-			if t := r.tails[partition]; t != nil { // an open transaction behind the last record may still commit
-				offset = max(t.at.next, r.at[partition].next)
-			}
-			end.at[partition] = offset
-		}
+	if !r.mayHide() { // otherwise the read has had its own note
+		end = position{r.detail.ID, r.at}
 	}
 	sources := s.uncheckedInputs()
 	s.update(r.topic, func(t *topicState) {

@@ -1,12 +1,12 @@
 package await
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,27 +17,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/testkit/internal/progress"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 
-// Records waits until a topic has count committed records, and returns the oldest count of them, sorted by partition
-// and offset. Age is decided by timestamps between partitions, and by offsets within one. At the timeout, it returns
-// the records found so far with the error. A count of 0 returns all current records. If the topic has more than count
-// records, Records calls Note, because a test that compares the result would miss a duplicate.
+// Records returns the records of a topic that a read_committed consumer gets, sorted by partition
+// and offset. At the timeout, it returns those found so far with the error.
 //
-// Unlike a read_committed consumer, Records does not stop at an open transaction, or at one whose markers are overdue. It
-// calls Note in these cases, if a rule holds a Produce request for the topic, and if the topic does not exist.
+// With a count, it waits until the topic exists and has that many, and returns all that are there.
+//
+// With a count of 0, a missing topic is an error. Records then waits up to 2 s for the transactions
+// that were open at the call, and until the timeout if committed records lie behind one of them.
+//
+// Records calls Note if it has stopped at a transaction, and if a rule holds a Produce request for
+// the topic.
 func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, count: max(count, 0)}
-	r.startOver(kadm.TopicID{})
-	if err := c.until(ctx, r.done, r.missing); err != nil {
-		return r.result.sorted(), c.withDownBrokers(ctx, err)
+	r := c.newRecords(topic, max(count, 0))
+	err := c.until(ctx, r.done, r.missing)
+	slices.SortStableFunc(r.found, func(a, b *kgo.Record) int { return cmp.Compare(a.Partition, b.Partition) })
+	if err != nil {
+		return r.found, c.withDownBrokers(ctx, err)
 	}
 	if !r.known {
-		c.notef("the read has checked nothing: %s", c.noSuchTopic(ctx, topic))
+		return nil, noTopicError{&MissingError{endSentence(c.noSuchTopic(ctx, topic)) + " " + noTopicAdvice}}
 	}
 	c.Reads.remember(r)
 	c.markInput(topic, false)
@@ -47,49 +50,57 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 	if r.held != "" {
 		c.notef("%s", r.held)
 	}
-	if r.result.more {
-		c.notef("%s has more than the %s that you asked for, and you get only the oldest. "+
-			"To see duplicates, read all records: leave out the count (oncelog wait: use --all)",
-			topic, phrase.Count(count, "committed record"))
+	if len(r.tails) > 0 && (count == 0 || r.mayHide()) {
+		c.notef("the read has left out records of %s: %s", topic, r.text())
 	}
-	for _, d := range r.doubts[:min(len(r.doubts), maxNamed)] {
-		c.notef("%s", d.text)
-	}
-	if more := len(r.doubts) - maxNamed; more > 0 {
-		c.notef("%s has %s without a marker", topic, phrase.Count(more, "more transaction"))
-	}
-	return r.result.sorted(), nil
+	return r.found, nil
 }
 
-// A cursor is the read position in a partition.
-type cursor struct {
-	next int64 // the records before it were offered
-	time int64 // their latest timestamp
-}
+const noTopicAdvice = "If it must stay empty, create it with --topic (in Go, with Options.Topics), or with a fixture after a reset. " +
+	"If the test polls, read with a count instead, which waits for the topic"
+
+// A noTopicError is the error of a read that does not wait for its topic.
+type noTopicError struct{ error }
+
+func (e noTopicError) Unwrap() error { return e.error }
+
+// recordOverhead and headerOverhead approximate the bytes that a record and a header take in memory
+// besides their contents.
+const recordOverhead, headerOverhead = 200, 48
 
 // records is a wait for the records of a topic.
 type records struct {
 	*Cluster
+	blockage
 	admin *kadm.Client
 	topic string
 	count int
 
 	known  bool // the topic exists
-	id     kadm.TopicID
-	ends   map[int32]int64 // the high watermarks; kept once there are enough records, so that a busy producer cannot prolong the wait
+	detail kadm.TopicDetail
+	at     map[int32]int64 // by partition, the offset up to which the records were read
+	found  []*kgo.Record   // in the order of the offsets within each partition
+	bytes  int64           // of found
+
+	// The transactions before ends delay the read. So that a busy producer cannot prolong it, these
+	// fields no longer change once there are enough records.
+	ends   map[int32]int64 // the high watermarks
 	listed time.Time       // when ends was set
-	at     map[int32]cursor
-	stable oldest          // of the records before the last stable offsets
-	result *oldest         // of those, and of the committed records behind them
-	tails  map[int32]*tail // of the partitions whose last stable offset is before ends
-	doubts []doubt         // about transactions without a marker
-	held   string          // the note about a Produce request that a rule held just before ends was set
+	held   string          // the note about a Produce request that a rule held just before that
+	enough bool
 }
 
-// startOver discards all that was read, because the topic now has the given ID.
-func (r *records) startOver(id kadm.TopicID) {
-	r.id, r.stable, r.result = id, oldest{count: r.count}, &r.stable
-	r.at, r.tails, r.ends, r.doubts = map[int32]cursor{}, map[int32]*tail{}, nil, nil
+func (c *Cluster) newRecords(topic string, count int) *records {
+	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, count: count}
+	r.startOver()
+	return r
+}
+
+// startOver discards all that was read.
+func (r *records) startOver() {
+	r.at, r.found, r.bytes = map[int32]int64{}, nil, 0
+	r.ends, r.enough = nil, false
+	r.blockage = blockage{tails: map[int32]*tail{}}
 }
 
 func (r *records) done(ctx context.Context) (bool, error) {
@@ -99,22 +110,30 @@ func (r *records) done(ctx context.Context) (bool, error) {
 	}
 	detail := topics[r.topic]
 	if errors.Is(detail.Err, kerr.UnknownTopicOrPartition) { // it may be created later
+		r.known = false
 		return r.count == 0 && !r.isKnownElsewhere(ctx), nil
 	} else if detail.Err != nil {
 		return false, detail.Err
 	}
-	if r.known = true; detail.ID != r.id {
-		r.startOver(detail.ID)
+	if detail.ID != r.detail.ID {
+		r.startOver()
 	}
-	if err := r.read(ctx, detail); err != nil {
+	r.known, r.detail = true, detail
+	if err := r.read(ctx, r.keep); err != nil {
 		return false, err
 	}
-	if r.result.Len() < r.count {
-		r.ends = nil
+	if r.enough = len(r.found) >= r.count; !r.enough {
 		return false, nil
 	}
-	// A doubt takes at most half of the time, so that it ends in a note even with a short timeout.
-	return !slices.ContainsFunc(r.doubts, func(d doubt) bool { return time.Since(r.listed) < min(d.timeout, timeLeft(ctx)) }), nil
+	if err := r.examine(ctx); err != nil {
+		return false, err
+	}
+	// This takes at most half of the time, so that it ends in a note even with a short timeout.
+	hasWaited := time.Since(r.listed) >= min(openTime, timeLeft(ctx))
+	if r.count > 0 {
+		return hasWaited || !r.mayBeEnding(), nil
+	}
+	return len(r.tails) == 0 || hasWaited && !r.mayHide(), nil
 }
 
 // isKnownElsewhere reports whether any broker that responds has the topic. Brokers learn of a new topic at different times.
@@ -137,38 +156,33 @@ func (r *records) isKnownElsewhere(ctx context.Context) bool {
 	return known.Load()
 }
 
-// read updates r.result and r.doubts with the topic's records before r.ends, which it sets if they are nil.
-func (r *records) read(ctx context.Context, topic kadm.TopicDetail) error {
-	starts, err := offsetsOf(ctx, topic, r.admin.ListStartOffsets)
+// read passes to each the committed records from r.at up to the last stable offsets, and advances
+// r.at. An error from each stops it.
+func (r *records) read(ctx context.Context, each func(*kgo.Record) error) error {
+	starts, err := offsetsOf(ctx, r.detail, r.admin.ListStartOffsets)
 	if err != nil {
 		return err
 	}
-	if r.ends == nil {
+	if !r.enough {
 		if r.held, err = r.heldWrite(ctx); err != nil {
 			return err
 		}
-		if r.ends, err = offsetsOf(ctx, topic, r.admin.ListEndOffsets); err != nil {
-			return err
-		}
-		r.listed = time.Now()
-	}
-	for _, p := range topic.Partitions.Sorted() {
-		blocked, err := r.readStable(ctx, topic, p.Partition, starts[p.Partition])
+		ends, err := offsetsOf(ctx, r.detail, r.admin.ListEndOffsets)
 		if err != nil {
 			return err
 		}
-		switch known := r.tails[p.Partition] != nil; {
-		case blocked && !known:
-			r.tails[p.Partition] = newTail(p.Partition, r.at[p.Partition])
-		case !blocked && known:
-			delete(r.tails, p.Partition)
-			r.result = &r.stable
+		r.ends, r.listed = ends, time.Now()
+	}
+	stable, err := offsetsOf(ctx, r.detail, r.admin.ListCommittedOffsets)
+	if err != nil {
+		return err
+	}
+	for _, p := range r.detail.Partitions.Sorted() {
+		r.at[p.Partition] = max(r.at[p.Partition], starts[p.Partition])
+		if err := r.readPartition(ctx, p.Partition, stable[p.Partition], each); err != nil {
+			return err
 		}
 	}
-	if len(r.tails) > 0 {
-		return r.readUnstable(ctx, topic)
-	}
-	r.result, r.doubts = &r.stable, nil
 	return nil
 }
 
@@ -191,71 +205,57 @@ func offsetsOf(
 	return offsets, nil
 }
 
-// readStable adds the committed records of a partition to r.stable, from where the last call stopped, or start. It stops
-// at r.ends, at the first record that is not among the oldest, or at the last stable offset, which it reports as blocked.
-func (r *records) readStable(ctx context.Context, topic kadm.TopicDetail, partition int32, start int64) (blocked bool, err error) {
-	at := r.at[partition]
-	defer func() { r.at[partition] = at }()
-	if at.next = max(at.next, start); at.next >= r.ends[partition] {
-		return false, nil
+// readPartition implements read for one partition, up to the offset end.
+func (r *records) readPartition(ctx context.Context, partition int32, end int64, each func(*kgo.Record) error) error {
+	if r.at[partition] >= end {
+		return nil
 	}
-	read, err := logread.Records(ctx, r.Client, topic, partition, at.next, func(one *kgo.Record) error {
-		if r.tails[partition] != nil { // r.result may have the record already
-			r.result = &r.stable
+	read, err := logread.Records(ctx, r.Client, r.detail, partition, r.at[partition], func(one *kgo.Record) error {
+		if one.Offset >= end {
+			return errEnough
 		}
-		err := r.offer(&r.stable, &at, one)
-		if err != nil || r.result == &r.stable {
-			return err
-		}
-		r.result.offer(aged{one, at.time})
-		return r.reserveFor(r.result)
+		r.at[partition] = one.Offset + 1
+		return each(one)
 	})
 	if err != nil && !errors.Is(err, errEnough) {
-		return false, err
+		return err
 	}
-	at.next = read.Read
-	return err == nil && at.next < r.ends[partition], nil
+	r.at[partition] = read.Read
+	return nil
 }
 
-// offer adds a record to found and advances at. It returns errEnough if the record is behind r.ends, or not among the oldest.
-func (r *records) offer(found *oldest, at *cursor, one *kgo.Record) error {
-	latest := max(at.time, one.Timestamp.UnixMilli())
-	if one.Offset >= r.ends[one.Partition] || !found.offer(aged{one, latest}) {
-		return errEnough
+// keep adds a record to r.found. It copies the contents, which would otherwise retain a whole response.
+func (r *records) keep(one *kgo.Record) error {
+	one.Key, one.Value = bytes.Clone(one.Key), bytes.Clone(one.Value)
+	size := recordOverhead + len(one.Key) + len(one.Value)
+	for i, h := range one.Headers {
+		one.Headers[i].Value = bytes.Clone(h.Value)
+		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
-	*at = cursor{one.Offset + 1, latest}
-	return r.reserveFor(found)
-}
-
-func (r *records) reserveFor(found *oldest) error {
+	r.found, r.bytes = append(r.found, one), r.bytes+int64(size)
 	if r.reserve == nil {
 		return nil
 	}
-	return r.reserve(found.bytes)
+	return r.reserve(r.bytes)
 }
 
 func (r *records) missing(ctx context.Context) string {
-	if !r.known {
+	switch {
+	case !r.known:
 		return r.noSuchTopic(ctx, r.topic)
+	case len(r.found) < r.count:
+		text := fmt.Sprintf("%s has %s instead of %d", r.topic, phrase.Count(len(r.found), "committed record"), r.count)
+		if r.examine(ctx) != nil || len(r.tails) == 0 { // the message is useful without the transactions
+			return text
+		}
+		if r.hidden() != nil {
+			text += ", and more that consumers do not get yet"
+		}
+		return text + "; " + r.text()
+	case r.hidden() != nil:
+		return fmt.Sprintf("%s has committed records that consumers do not get yet: %s", r.topic, r.text())
+	case r.unlisted != nil:
+		return fmt.Sprintf("%s may have committed records that consumers do not get yet: %s", r.topic, r.text())
 	}
-	if r.result.Len() >= r.count {
-		return fmt.Sprintf("the time was over before all of %s was read", r.topic)
-	}
-	text := fmt.Sprintf("%s has %s instead of %d", r.topic, phrase.Count(r.result.Len(), "committed record"), r.count)
-	if open := progress.OpenTransactions(ctx, r.Client, r.topic); len(open) > 0 {
-		text += "; " + openText(open)
-	}
-	return text
-}
-
-// openText returns a message that the given open transactions block read_committed consumers.
-func openText(transactions []kadm.DescribedTransaction) string {
-	var open []string
-	for _, t := range transactions {
-		open = append(open, t.TxnID)
-	}
-	if len(open) == 1 {
-		return fmt.Sprintf("transaction %s is open, and read_committed consumers stop at its first record", open[0])
-	}
-	return fmt.Sprintf("the transactions %s are open, and read_committed consumers stop at their first record", strings.Join(open, " and "))
+	return fmt.Sprintf("the time was over before all of %s was read", r.topic)
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,44 +15,38 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-func TestTheOldestRecordsAreReturned(t *testing.T) {
-	onStage(t, func(s stage) {
+func TestAReadWithACountReturnsAllRecords(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 		client := s.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-		if _, err := kadm.NewClient(client).CreateTopic(s.Context(), 2, 1, nil, "receipts"); err != nil {
-			s.Fatal(err)
+		_, err := kadm.NewClient(client).CreatePartitions(s.Context(), 1, "orders")
+		s.must(err)
+		write := func(partition int32) {
+			r := &kgo.Record{Topic: "orders", Partition: partition, Key: fmt.Append(nil, partition)}
+			s.must(client.ProduceSync(s.Context(), r).FirstErr())
 		}
-		for partition, ages := range [][]time.Duration{{30, 60, 10}, {50, 40, 20}} { // 60 was written after 30
-			for _, age := range ages {
-				r := &kgo.Record{Topic: "receipts", Partition: int32(partition), Value: fmt.Append(nil, int(age))}
-				r.Timestamp = time.Now().Add(-age * time.Second)
-				if err := client.ProduceSync(s.Context(), r).FirstErr(); err != nil {
-					s.Fatal(err)
-				}
-			}
-		}
-		for count, want := range []string{"30 60 10 50 40 20", "50", "50 40", "30 50 40", "30 60 50 40", "30 60 50 40 20"} {
-			records, err := s.server.Records(s.Context(), "receipts", count)
-			var values []string
-			for _, r := range records {
-				values = append(values, string(r.Value))
-			}
-			if got := strings.Join(values, " "); got != want || err != nil {
-				s.Errorf("count %d: %s, %v; want %s", count, got, err, want)
+		write(1)
+		write(1)
+		s.after(time.Second, func() { write(0) })
+		for _, count := range []int{3, 2, 1, 0} {
+			if keys := s.keys("orders", count); keys != "011" || notes.take() != "" {
+				s.Errorf("count %d: the partitions are %q, want 011 without a note", count, keys)
 			}
 		}
 	})
 }
 
-func TestFurtherRecordsAreNoted(t *testing.T) {
-	onStage(t, func(s stage) {
-		s.produce(s.client(), 4)
-		for count, noted := range []bool{false, true, true, true, false} {
-			response := s.get(s.Context(), fmt.Sprint("/api/wait/records?topic=orders&count=", count))
-			note := response.Header().Get("Oncelog-Note")
-			if response.Code != 200 || strings.HasPrefix(note, "orders has more than the") != noted {
-				s.Errorf("count %d of 4 records: status %d, note %q", count, response.Code, note)
-			}
+func TestAReadOfAMissingTopic(t *testing.T) {
+	t.Parallel()
+	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		notes.expectFailure(0, s.read("order", 0, ""), "topic order does not exist; did you mean orders? If", "--topic", "fixture", "a count")
+		notes.expectFailure(0, s.read("mails", 0, ""), "topic mails does not exist. If")
+		if response := s.get(s.Context(), "/api/wait/records?topic=order"); response.Code != http.StatusNotFound {
+			s.Errorf("status %d, want 404", response.Code)
 		}
+		notes.expect(0, "", s.read("orders", 0, ""))
+		s.after(time.Second, func() { s.must(s.server.Send(s.Context(), "mails", "a")) })
+		notes.expect(time.Second, "", s.read("mails", 1, "0"))
 	})
 }
 
@@ -73,8 +66,8 @@ func TestOnlyCommittedRecordsAreReturned(t *testing.T) {
 	})
 }
 
-// /api/wait/records allocates at most 150 MiB for a topic of 200 MB that compress into one Fetch response: it returns a
-// single record, and rejects a request for all with status 400. The test is not parallel, because it measures the whole
+// /api/wait/records allocates at most 150 MiB for a topic of 200 MB that compress into one Fetch response: it rejects
+// the request with status 400. The test is not parallel, because it measures the whole
 // process.
 func TestRecordsTakeBoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -88,7 +81,8 @@ func TestRecordsTakeBoundedMemory(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for query, want := range map[string]int{"count=1": http.StatusOK, "count=1000000": http.StatusBadRequest, "": http.StatusBadRequest} {
+		const want = http.StatusBadRequest
+		for _, query := range []string{"count=1", "count=1000000", ""} {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			response := s.get(t.Context(), "/api/wait/records?topic=orders&"+query)

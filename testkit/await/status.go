@@ -2,6 +2,7 @@ package await
 
 import (
 	"context"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -47,4 +48,12 @@ func (c *Cluster) noSuchGroup(ctx context.Context, name string) string {
 		groups = nil
 	}
 	return phrase.NoSuch("group", name, groups.Groups())
+}
+
+// endSentence adds a period to a message, unless that ends with the question for a similar name.
+func endSentence(text string) string {
+	if strings.HasSuffix(text, "?") {
+		return text
+	}
+	return text + "."
 }

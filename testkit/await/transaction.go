@@ -32,9 +32,13 @@ func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, e
 	if err := c.until(ctx, e.done, e.missing); err != nil {
 		return false, c.withDownBrokers(ctx, err)
 	}
-	err = c.confirmCommits(ctx, commits.Subject{TransactionalID: id}, nil)
+	w, err := c.awaitCommits(ctx, commits.Subject{TransactionalID: id}, nil)
+	if err != nil {
+		return false, c.withDownBrokers(ctx, err)
+	}
+	w.note()
 	c.coverInputs(ctx)
-	return err == nil && e.outcome == txn.CompleteCommit, err
+	return e.outcome == txn.CompleteCommit, nil
 }
 
 // An ending is a wait for the end of a transaction.

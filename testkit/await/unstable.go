@@ -8,147 +8,184 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/logfetch"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 
 const (
-	// markerTime is how long a read waits for the markers of a decided transaction, and a read with a count for an open one.
-	markerTime = time.Second
-	// coordinatorTime is how long a read waits for a coordinator to report the state of a transaction.
-	coordinatorTime = 3 * time.Second
+	// openTime is how long a read waits for a transaction that it can do without.
+	openTime = 2 * time.Second
+	// coordinatorTime is how long one poll waits for a coordinator to list a transaction.
+	coordinatorTime = 1500 * time.Millisecond
 )
 
-// A tail is the part of a partition behind its last stable offset. It is kept between polls, so that they fetch only what is new.
+// A tail is the part of a partition from its last stable offset on, up to the first committed
+// record. It is kept between polls, so that they fetch only what is new.
 type tail struct {
 	progress.Tally
-	partition int32
-	next      int64 // the batches before it are in the tally
-
-	wanted []progress.Span // the committed records that belong in the result, sorted
-	at     cursor          // how far they were offered to it
-	full   bool            // the record at the cursor is not among the oldest
+	start   int64 // the last stable offset
+	next    int64 // the batches before it are in the tally
+	blocker int64 // the ID of the producer whose transaction begins at start
 }
 
-func newTail(partition int32, at cursor) *tail {
-	return &tail{Tally: progress.Tally{End: math.MaxInt64, Open: map[int64][]progress.Span{}}, partition: partition, next: at.next, at: at}
+func newTail(start int64) *tail {
+	return &tail{Tally: progress.Tally{End: math.MaxInt64, Open: map[int64][]progress.Span{}}, start: start, next: start}
 }
 
-// readUnstable adds the committed records of r.tails before r.ends to r.result, and sets r.doubts.
-func (r *records) readUnstable(ctx context.Context, topic kadm.TopicDetail) error {
-	producers, err := r.scanTails(ctx, topic)
-	if err != nil {
+// A blockage describes the transactions at which read_committed consumers of a topic stop.
+type blockage struct {
+	tails    map[int32]*tail                  // by partition
+	states   map[int64]kadm.ListedTransaction // by producer ID
+	unlisted error                            // why states may lack a transaction of the tails
+}
+
+// examine updates r.blockage for the partitions whose last stable offset is before r.ends.
+func (r *records) examine(ctx context.Context) error {
+	for partition, end := range r.ends {
+		switch t, stable := r.tails[partition], r.at[partition]; {
+		case stable >= end:
+			delete(r.tails, partition)
+		case t == nil || t.start != stable:
+			r.tails[partition] = newTail(stable)
+		}
+	}
+	if err := r.scanTails(ctx); err != nil {
 		return err
 	}
-	// The order matters. The records before r.ends are older than these states, so they cannot belong to a later transaction.
-	// The log is scanned afterwards, so it has the markers of all transactions that are not listed because they are complete.
-	states, unlisted := r.transactionsOf(ctx, producers)
-	if _, err := r.scanTails(ctx, topic); err != nil {
-		return err
+	// The log is scanned again afterwards, so it has the markers of all transactions that are not
+	// listed because they are complete.
+	states, unlisted := r.transactionsOf(ctx, r.producers())
+	if ctx.Err() != nil {
+		return ctx.Err() // the states of the last poll explain the timeout
 	}
-	r.chooseSpans(states)
-	doubts := map[int64]doubt{}
-	for _, t := range r.tails {
-		if err := r.readWanted(ctx, topic, t); err != nil {
+	r.states, r.unlisted = states, unlisted
+	return r.scanTails(ctx)
+}
+
+// scanTails adds the new batches to r.tails.
+func (r *records) scanTails(ctx context.Context) error {
+	for partition, t := range r.tails {
+		if len(t.Committed) > 0 {
+			continue
+		}
+		_, err := logread.Batches(ctx, r.Client, r.detail, partition, t.next, func(b record.Batch) error {
+			if t.next == t.start {
+				t.blocker = b.ProducerID()
+			}
+			t.Add(b)
+			if t.next = b.NextOffset(); len(t.Committed) > 0 {
+				return errEnough
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, errEnough) {
 			return err
 		}
-		for producer, spans := range t.Open {
-			spans, state := r.inRange(t, spans), states[producer]
-			if len(spans) == 0 {
-				continue
-			}
-			// With a count, the records of an open transaction at the end were not asked for.
-			if r.count > 0 && state.State == "Ongoing" && (len(t.wanted) == 0 || t.wanted[len(t.wanted)-1].Last < spans[0].First) {
-				continue
-			}
-			d := cmp.Or(doubts[producer], r.doubtAbout(producer, state, unlisted))
-			if r.count > 0 && spans[0].First < t.at.next { // a commit would change which records are the oldest
-				d.timeout = max(d.timeout, markerTime)
-			}
-			doubts[producer] = d
-		}
-	}
-	r.doubts = nil
-	for _, producer := range slices.Sorted(maps.Keys(doubts)) {
-		r.doubts = append(r.doubts, doubts[producer])
 	}
 	return nil
 }
 
-// scanTails adds the new batches to r.tails, and returns the producers that have records without a marker before r.ends.
-func (r *records) scanTails(ctx context.Context, topic kadm.TopicDetail) (producers []int64, err error) {
-	for _, t := range r.tails {
-		_, err := logread.Batches(ctx, r.Client, topic, t.partition, t.next, func(b record.Batch) error {
-			if b.BaseOffset() >= r.ends[t.partition] && len(t.Open) == 0 {
-				return errEnough
-			}
-			t.Add(b)
-			t.next = b.NextOffset()
-			return nil
-		})
-		if err != nil && !errors.Is(err, errEnough) {
-			return nil, err
+// producers returns the IDs of the producers that have records without a marker, sorted.
+func (b *blockage) producers() (ids []int64) {
+	for _, t := range b.tails {
+		ids = slices.AppendSeq(ids, maps.Keys(t.Open))
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// blockers returns the IDs of the producers at whose transactions the consumers stop, sorted.
+func (b *blockage) blockers() (ids []int64) {
+	for _, t := range b.tails {
+		ids = append(ids, t.blocker)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// hidden returns the position of a committed record that consumers do not get yet, or nil.
+func (b *blockage) hidden() *place {
+	for _, partition := range slices.Sorted(maps.Keys(b.tails)) {
+		t := b.tails[partition]
+		if len(t.Committed) > 0 {
+			return &place{partition, t.Committed[0].First}
 		}
-		for producer, spans := range t.Open {
-			if len(r.inRange(t, spans)) > 0 {
-				producers = append(producers, producer)
+		for _, producer := range slices.Sorted(maps.Keys(t.Open)) {
+			if b.states[producer].State == "PrepareCommit" {
+				return &place{partition, t.Open[producer][0].First}
 			}
 		}
 	}
-	return producers, nil
+	return nil
 }
 
-// inRange returns those of the spans of t that lie between the stable records and r.ends.
-func (r *records) inRange(t *tail, spans []progress.Span) []progress.Span {
-	from, end := r.at[t.partition].next, r.ends[t.partition]
-	return slices.DeleteFunc(slices.Clone(spans), func(s progress.Span) bool { return s.Last < from || s.First >= end })
+// mayHide reports whether the tails have committed records, or whether that could not be checked.
+func (b *blockage) mayHide() bool { return b.hidden() != nil || b.unlisted != nil }
+
+// mayBeEnding reports whether a blocking transaction is not known to be open, so that its marker
+// may be on its way.
+func (b *blockage) mayBeEnding() bool {
+	return slices.ContainsFunc(b.blockers(), func(producer int64) bool { return b.states[producer].State != "Ongoing" })
 }
 
-// chooseSpans updates the wanted spans of r.tails. Records must be offered in the order of their offsets, so r.result starts
-// again from r.stable unless spans were only appended.
-func (r *records) chooseSpans(states map[int64]kadm.ListedTransaction) {
-	again := r.result == &r.stable
-	for _, t := range r.tails {
-		wanted := r.inRange(t, t.Committed)
-		for producer, spans := range t.Open {
-			if states[producer].State == "PrepareCommit" {
-				wanted = append(wanted, r.inRange(t, spans)...)
-			}
-		}
-		slices.SortFunc(wanted, func(a, b progress.Span) int { return cmp.Compare(a.First, b.First) })
-		again = again || len(wanted) < len(t.wanted) || !slices.Equal(wanted[:len(t.wanted)], t.wanted)
-		t.wanted = wanted
+// text names the blocking transactions, and says what to do about them.
+func (b *blockage) text() string {
+	var causes []string
+	blockers := b.blockers()
+	for _, producer := range blockers[:min(len(blockers), maxNamed)] {
+		causes = append(causes, b.causeOf(producer))
 	}
-	if again {
-		r.result = new(r.stable)
-		r.result.records = slices.Clone(r.stable.records)
-		for _, t := range r.tails {
-			t.at, t.full = r.at[t.partition], false
-		}
+	text := phrase.AndMore(strings.Join(causes, "; "), len(blockers)-len(causes))
+	if len(blockers) > 1 {
+		text += ", and read_committed consumers stop at their first records"
+	} else {
+		text += ", and read_committed consumers stop at its first record"
 	}
-	r.result.more = r.result.more || r.stable.more
+	if b.unlisted != nil {
+		text += fmt.Sprintf(". The coordinators could not list all transactions: %v", plain(b.unlisted))
+	}
+	isDecided := func(producer int64) bool { return strings.HasPrefix(b.states[producer].State, "Prepare") }
+	if slices.ContainsFunc(blockers, isDecided) {
+		text += ". End any rule that holds markers"
+	}
+	if len(slices.DeleteFunc(blockers, isDecided)) > 0 {
+		text += ". End the transaction before the read. If its producer was killed, skip its timeout with clock"
+	}
+	return text
 }
 
-// transactionsOf returns the producers' transactions that are not complete, by producer ID, and the first error of a broker.
-// It asks all brokers, but does not wait for the rest once it has found all producers.
+func (b *blockage) causeOf(producer int64) string {
+	switch t := b.states[producer]; t.State {
+	case "Ongoing":
+		return fmt.Sprintf("transaction %s is open", t.TxnID)
+	case "PrepareCommit":
+		return fmt.Sprintf("transaction %s is committed, but has no marker yet", t.TxnID)
+	case "PrepareAbort":
+		return fmt.Sprintf("transaction %s is aborted, but has no marker yet", t.TxnID)
+	}
+	return fmt.Sprintf("the transaction of producer %d has no marker", producer)
+}
+
+// transactionsOf returns the producers' transactions that are not complete, by producer ID. It asks
+// all brokers, but does not wait for the rest once it has found all producers. Otherwise it also
+// returns the first error of a broker.
 func (r *records) transactionsOf(ctx context.Context, producers []int64) (states map[int64]kadm.ListedTransaction, failed error) {
 	if len(producers) == 0 {
 		return nil, nil
 	}
 	// The first attempts are short, because a transaction that has just ended is never found.
-	ctx, cancel := context.WithTimeout(ctx, min(max(time.Since(r.listed), stallTime), coordinatorTime/2, timeLeft(ctx)/2))
+	ctx, cancel := context.WithTimeout(ctx, min(max(time.Since(r.listed), stallTime), coordinatorTime))
 	defer cancel()
-	producers = slices.Compact(slices.Sorted(slices.Values(producers)))
 	states = map[int64]kadm.ListedTransaction{}
 	var mu sync.Mutex // guards the results
 	var requests sync.WaitGroup
@@ -171,58 +208,8 @@ func (r *records) transactionsOf(ctx context.Context, producers []int64) (states
 		})
 	}
 	requests.Wait()
+	if len(states) == len(producers) {
+		return states, nil
+	}
 	return states, failed
-}
-
-// doubtAbout describes a transaction without a marker. t is zero if no coordinator has listed it, perhaps because of unlisted.
-func (r *records) doubtAbout(producer int64, t kadm.ListedTransaction, unlisted error) doubt {
-	switch t.State {
-	case "Ongoing":
-		const open = "transaction %s is open, so its records in %s are left out, although it may still commit. " +
-			"Any committed records behind it are included, but read_committed consumers do not get them until it ends"
-		return doubt{fmt.Sprintf(open, t.TxnID, r.topic), 0}
-	case "PrepareCommit":
-		const held = "transaction %s is committed, but has no marker in %s yet. Its records are included, " +
-			"but read_committed consumers stop before them"
-		return doubt{fmt.Sprintf(held, t.TxnID, r.topic), markerTime}
-	case "PrepareAbort":
-		const held = "transaction %s is aborted, but has no marker in %s yet, so read_committed consumers stop at its first record"
-		return doubt{fmt.Sprintf(held, t.TxnID, r.topic), markerTime}
-	}
-	if unlisted == nil {
-		unlisted = errors.New("no coordinator lists it for this user")
-	}
-	const unknown = "could not check whether the transaction of producer %d is committed, so its records in %s are left out: %v"
-	return doubt{fmt.Sprintf(unknown, producer, r.topic, plain(unlisted)), coordinatorTime}
-}
-
-// readWanted offers to r.result the wanted records of t behind its cursor.
-func (r *records) readWanted(ctx context.Context, topic kadm.TopicDetail, t *tail) error {
-	var firsts []int64
-	for _, s := range t.wanted {
-		if s.Last >= t.at.next {
-			firsts = append(firsts, s.First)
-		}
-	}
-	if len(firsts) == 0 || t.full {
-		return nil
-	}
-	_, err := logread.Batches(ctx, r.Client, topic, t.partition, firsts[0], func(b record.Batch) error {
-		switch next, _ := slices.BinarySearch(firsts, b.BaseOffset()); {
-		case next == len(firsts):
-			return errEnough
-		case firsts[next] > b.LastOffset():
-			return nil
-		}
-		if err := logfetch.Verify(b, r.topic, t.partition); err != nil {
-			return err
-		}
-		err := logfetch.EachRecord(b, r.topic, t.partition, t.at.next, func(one *kgo.Record) error { return r.offer(r.result, &t.at, one) })
-		t.full = errors.Is(err, errEnough)
-		return err
-	})
-	if errors.Is(err, errEnough) {
-		return nil
-	}
-	return err
 }

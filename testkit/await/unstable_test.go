@@ -56,28 +56,37 @@ func (s stage) readWith(read readFunc, topic string, count int, want string) fun
 
 func offsetsText(offsets []int64) string { return strings.Trim(fmt.Sprint(offsets), "[]") }
 
-func TestRecordsBehindAnOpenTransactionAreReturned(t *testing.T) {
+// openTime is the documented time that a read waits for an open transaction.
+const openTime = 2 * time.Second
+
+func TestAReadStopsAtAnOpenTransaction(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+		const open = "transaction crashed is open"
 		s.produce(s.client(), 1)
-		open := s.transaction("crashed", 1)
-		notes.expect(0, "its records in orders are left out", s.read("orders", 0, "0"))
+		s.transaction("crashed", 1)
+		s.end(s.transaction("refund", 1), kgo.TryAbort)
+		notes.expect(openTime, open, s.read("orders", 0, "0"))
+		notes.expect(0, "", s.read("orders", 1, "0"))
 		s.end(s.transaction("pay", 1), kgo.TryCommit)
-		notes.expect(0, "transaction crashed is open", s.read("orders", 0, "0 2"))
-		notes.expect(0, "has more than the 1", s.read("orders", 1, "0"))
-		s.after(time.Second, func() { s.end(open, kgo.TryCommit) })
-		notes.expect(time.Second, "", s.read("orders", 3, "0 1 2"))
+		notes.expect(0, open, s.read("orders", 1, "0"))
+		notes.expectFailure(atTimeout, s.read("orders", 0, "0"), "has committed records that consumers do not get", open, "clock")
+		notes.expectFailure(atTimeout, s.read("orders", 2, "0"), "has 1 committed record instead of 2, and more", open, "clock")
+		s.after(3*time.Second, func() { s.must(s.server.Clock(s.Context(), 2*time.Minute)) })
+		notes.expect(3*time.Second, "", s.read("orders", 0, "0 4"))
 	})
 }
 
-func TestAReadWithACountWaitsBrieflyForAnOpenTransaction(t *testing.T) {
+func TestAReadWaitsOnlyForTheTransactionsThatWereOpenAtTheCall(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 		open := s.transaction("pay", 1)
-		s.produce(s.client(), 1)
-		notes.expect(time.Second, "transaction pay is open", s.read("orders", 1, "1"))
-		s.after(300*time.Millisecond, func() { s.end(open, kgo.TryCommit) })
-		notes.expect(300*time.Millisecond, "has more than the 1", s.read("orders", 1, "0"))
+		s.after(time.Second, func() {
+			s.writeInTransaction(open, false)
+			s.transaction("later", 1)
+			s.end(open, kgo.TryCommit)
+		})
+		notes.expect(time.Second, "", s.read("orders", 0, "0 1"))
 	})
 }
 
@@ -108,7 +117,8 @@ func TestAReadFetchesOnlyWhatIsNew(t *testing.T) {
 			return meteredConn{conn, &bytes}, err
 		}))
 		s.after(50*time.Millisecond, func() { s.produce(producer, 2) })
-		notes.expect(1050*time.Millisecond, "is open", s.readWith(read, "orders", 3, "1 2 3"))
+		s.after(time.Second, func() { s.must(s.server.Clock(s.Context(), 2*time.Minute)) })
+		notes.expect(time.Second, "", s.readWith(read, "orders", 0, "1 2 3"))
 		if bytes.Load() > 3*size { // once for the markers, and once for the records
 			s.Errorf("%d bytes were read for a log of %d", bytes.Load(), size)
 		}
@@ -136,14 +146,13 @@ func TestAReadReturnsEachRecordOnceWhileTransactionsEnd(t *testing.T) {
 	}
 }
 
-func TestAReadLeavesOutATransactionThatIsNotListed(t *testing.T) {
+func TestAReadFailsIfATransactionCannotBeListed(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 		s.transaction("pay", 1)
-		s.produce(s.client(), 1)
 		s.server.Fault(s.T, "error api=ListTransactions code=COORDINATOR_LOAD_IN_PROGRESS times=all")
-		const halfOfThePolls = 2250 * time.Millisecond
-		notes.expect(halfOfThePolls, "are left out: COORDINATOR_LOAD_IN_PROGRESS", s.readWith(s.throughProxy(notes), "orders", 0, "1"))
+		read := s.readWith(s.throughProxy(notes), "orders", 0, "")
+		notes.expectFailure(atTimeout, read, "may have committed records", "COORDINATOR_LOAD_IN_PROGRESS")
 	})
 }
 
@@ -173,8 +182,8 @@ func TestAReadDoesNotWaitForTheTransactionsOfAnUnrelatedBroker(t *testing.T) {
 		if _, err := admin.CreateTopic(t.Context(), 1, 3, nil, "orders"); err != nil {
 			t.Fatal(err)
 		}
-		s.transaction("pay", 1)
 		s.produce(s.client(), 1)
+		s.transaction("pay", 1)
 		coordinator := admin.FindTxnCoordinators(t.Context(), "pay")["pay"].NodeID
 		topics, err := admin.ListTopics(t.Context(), "orders")
 		if err != nil {
@@ -186,37 +195,47 @@ func TestAReadDoesNotWaitForTheTransactionsOfAnUnrelatedBroker(t *testing.T) {
 		}
 		cluster.Fault(t, fmt.Sprint("drop then=hang api=ListTransactions node=", other))
 		cluster.Fault(t, fmt.Sprint("delay for=1ms api=ListTransactions node=", coordinator)) // so that the other request is sent
-		notes.expect(0, "transaction pay is open", s.readWith(s.throughProxy(notes), "orders", 0, "1"))
+		notes.expect(0, "", s.readWith(s.throughProxy(notes), "orders", 1, "0"))
 	})
 }
 
-func TestAReadWaitsBrieflyForMarkers(t *testing.T) {
+// The topic has a record, and then a transaction that has ended, but whose marker is late.
+func TestAReadWaitsForMarkers(t *testing.T) {
 	t.Parallel()
-	for _, c := range sweep.Slice(0, []struct {
+	const soon, committed, aborted = 300 * time.Millisecond, "pay is committed, but has no marker", "pay is aborted, but has no marker"
+	for _, c := range []struct {
 		how           kgo.TransactionEndTry
+		count         int
 		held, ends    time.Duration
-		note, offsets string
+		text, offsets string
 	}{
-		{kgo.TryCommit, 300 * time.Millisecond, 300 * time.Millisecond, "", "0"},
-		{kgo.TryCommit, time.Minute, time.Second, "transaction pay is committed, but has no marker", "0"},
-		{kgo.TryAbort, time.Minute, time.Second, "transaction pay is aborted, but has no marker", ""},
-	}) {
+		{kgo.TryCommit, 0, soon, soon, "", "0 1"},
+		{kgo.TryCommit, 1, soon, soon, "", "0 1"},
+		{kgo.TryCommit, 0, 3 * time.Second, 3 * time.Second, "", "0 1"},
+		{kgo.TryCommit, 0, time.Minute, atTimeout, committed, "0"},
+		{kgo.TryCommit, 2, time.Minute, atTimeout, committed, "0"},
+		{kgo.TryCommit, 1, time.Minute, openTime, committed, "0"},
+		{kgo.TryAbort, 0, time.Minute, openTime, aborted, "0"},
+	} {
 		for _, version := range sweep.Slice(1, []int16{1, 2}) {
 			options := transactionVersion(version)
 			options.HoldTransaction = func(ctx context.Context, _, _ string, _ int32) { sleep.For(ctx, c.held) }
 			onNotedStage(t, options, func(s stage, notes *notebook) {
+				s.produce(s.client(), 1)
 				s.end(s.transaction("pay", 1), c.how)
-				notes.expect(c.ends, c.note, s.read("orders", 0, c.offsets))
-				if missing := s.within(s.read("orders", 0, c.offsets)); missing != "" {
-					s.Errorf("with a short timeout: %s", missing)
+				if read := s.read("orders", c.count, c.offsets); c.ends == atTimeout {
+					notes.expectFailure(atTimeout, read, c.text)
+				} else {
+					notes.expect(c.ends, c.text, read)
 				}
 			})
 		}
 	}
 }
 
-// Three producers write, commit and abort in a random order. After each step, a read returns exactly what they have committed.
-func TestAReadReturnsWhatProducersHaveCommitted(t *testing.T) {
+// Three producers write, commit and abort in a random order. After each step, a read returns what
+// they have committed before the oldest open transaction, and fails if they have committed more.
+func TestAReadReturnsWhatAConsumerGets(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(uint64(testseed.Get(t)), 0))
 	for version := int16(1); version <= 2; version++ {
@@ -234,8 +253,15 @@ func TestAReadReturnsWhatProducersHaveCommitted(t *testing.T) {
 				} else {
 					open[p] = append(open[p], s.writeInTransaction(p, open[p] == nil))
 				}
-				if err := s.read("orders", 0, offsetsText(committed))(s.Context()); err != nil {
-					s.Fatal(err)
+				stable := committed
+				for _, offsets := range open {
+					before, _ := slices.BinarySearch(stable, offsets[0])
+					stable = stable[:before]
+				}
+				ctx, cancel := context.WithTimeout(s.Context(), 40*time.Millisecond)
+				err := s.read("orders", 0, offsetsText(stable))(ctx)
+				if cancel(); (err != nil) != (len(stable) < len(committed)) {
+					s.Fatalf("%v, with the stable offsets %v of %v", err, stable, committed)
 				}
 			}
 		})

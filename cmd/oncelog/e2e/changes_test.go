@@ -61,7 +61,7 @@ func (c changer) run(input string, args ...string) string {
 	return out
 }
 
-// stored returns the first n committed records of a topic.
+// stored returns the committed records of a topic, once it has n.
 func (c changer) stored(topic string, n int) (records []kgo.Record) {
 	c.Helper()
 	for line := range strings.Lines(c.run("", "wait", "records", topic, "-n", fmt.Sprint(n))) {

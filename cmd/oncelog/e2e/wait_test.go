@@ -50,6 +50,8 @@ func TestWaitAndSave(t *testing.T) {
 				{"wait group billing --topic orders --timeout 3s", cli.ExitFailed, "billing has committed 2 of 3 records of orders; it has no members"},
 				{"wait records orders -n 4 --timeout 3s", cli.ExitFailed, "orders has 3 committed records instead of 4"},
 				{"wait transaction pay-1 --timeout 3s", cli.ExitFailed, "no producer has used the transactional id pay-1"},
+				{"wait records orders", cli.ExitOK, `"value":"three"`},
+				{"wait records order --all", cli.ExitFailed, "topic order does not exist; did you mean orders?"},
 				{"wait group billing --members 0", cli.ExitOK, ""},
 				{"wait group billing", cli.ExitUsage, "--topic TOPIC or --members NUMBER"},
 				{"save --topic order", cli.ExitFailed, "order"},

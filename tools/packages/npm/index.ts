@@ -57,8 +57,9 @@ export interface Broker {
   /** Waits until the id's newest transaction has ended and no longer blocks consumers. Returns whether it was committed. */
   waitForTransaction(transactionalId: string, patience?: Patience): Promise<boolean>
   /**
-   * Returns all committed records of a topic. With a count, it waits for that many records, and returns the oldest.
-   * If there are more, it emits a process warning.
+   * Returns the records of a topic that a `read_committed` consumer gets. With a count, it first waits until there are that many, and
+   * returns all that are there. Without one, it fails if the topic does not exist. An open transaction delays the call by up to 2 s,
+   * or until the timeout if committed records lie behind it.
    */
   records(topic: string, count?: number, patience?: Patience): Promise<StoredRecord[]>
   /**

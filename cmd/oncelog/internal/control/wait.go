@@ -42,13 +42,14 @@ a record if it has committed an offset beyond it. Records of open and aborted tr
 not count, and neither does an offset beyond the end of the log. If a fault rule has hit the
 last commit, the command also waits until the client has had a successful response. It allows
 200 ms for the first record of an empty topic, and follows Kafka Streams and Quix Streams through
-their repartition topics.
+their repartition topics. If the topic stays empty, the group must exist.
 
 With --members, wait until the group has this number of members, all partitions are assigned,
 and each member fetches its partitions. A record that you write next then reaches the group,
 even with auto.offset.reset=latest. If a member has not fetched after 5 to 12 s, such as a
 paused one, the command succeeds and names it. Only oncelog reports fetches: with another broker,
-the command prints what it could not check. --members 0 waits until all members have left.`,
+the command prints what it could not check. --members 0 waits until the group exists and all
+members have left.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			counts := cmd.Flags().Changed("members")
 			if len(topics) == 0 && !counts {
@@ -77,12 +78,12 @@ func waitRecords(a *cli.App) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "records TOPIC", Short: "Wait until a topic has committed records, and print them",
-		Long: `Wait until the topic has --count committed records, and print the oldest ones as consume --json
-does, by partition and offset. Timestamps decide between partitions. If the time is over first,
-the records that are there are printed.
+		Long: `Wait until the topic has --count committed records, and print all that are there as consume
+--json does, by partition and offset. If the time is over first, the records that are there are
+printed. Like a read_committed consumer, the command stops at an open transaction.
 
-With --all, print all records that are committed now, as a test needs them to find duplicates.
-Unlike a consumer, the command does not stop at an open transaction.`,
+With --all, do not wait for more records, and fail if the topic does not exist. The command then
+waits up to 2 s for open transactions, and until --timeout if committed records lie behind one.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case all && cmd.Flags().Changed("count"):
@@ -102,7 +103,7 @@ Unlike a consumer, the command does not stop at an open transaction.`,
 			})
 		},
 	}
-	cmd.Flags().IntVarP(&count, "count", "n", 1, "the number of records")
+	cmd.Flags().IntVarP(&count, "count", "n", 1, "the number of records to wait for")
 	cmd.Flags().BoolVar(&all, "all", false, "print all committed records, and wait for no more")
 	return cmd
 }

@@ -47,13 +47,13 @@ type operation struct {
 // operations lists all operations of the API. The requests are sent in this order.
 var operations = []operation{
 	{"POST /api/reset", "Deletes all topics, groups, transactions and faults, and then starts from a fixture, if there is one.",
-		"fixture keep_times", text, nil, "/api/reset", `{"topic": "orders", "value": "one"}`},
+		"fixture keep_times", text, nil, "/api/reset", `{"topic": "orders", "value": "one"} {"group": "billing", "topic": "orders"}`},
 	{"POST /api/clear", "Deletes the records of all topics, and keeps topics, schemas, groups, producers and faults.",
 		"", nil, nil, "", ""},
 	{"POST /api/send", "Appends records in the form of a fixture, and waits for their acknowledgment. " +
 		"Fault rules for requests do not apply to these writes.",
 		"", text, nil, "/api/send", `{"topic": "payments", "value": "one"}`},
-	{"GET /api/wait/records", "Waits until a topic has a number of committed records, and returns the oldest ones.",
+	{"GET /api/wait/records", "Waits until a topic has a number of committed records, and returns all that are there.",
 		"topic* count timeout", nil, []fixture.Record{}, "/api/wait/records?topic=orders&count=1", ""},
 	{"GET /api/wait/unread", "Gives a note if a topic has got committed records since it was last read to its end, or waited for.",
 		"topic* timeout", nil, nil, "/api/wait/unread?topic=orders", ""},

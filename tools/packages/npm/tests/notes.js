@@ -6,10 +6,10 @@ const oncelog = require('oncelog')
 const PATH = `node_modules/.bin:${process.env.PATH}`
 
 module.exports = ({ it }) => {
-  it('checks what does not exist', async () => {
-    const kafka = await oncelog.start('--topic', 'orders')
-    assert.deepEqual(await kafka.records('orders.DLT'), [])
-    await kafka.waitFor('biling', { topic: 'orders' })
+  it('waits without input', async () => {
+    const kafka = await oncelog.start()
+    await fetch(`${kafka.console}/api/reset`, { method: 'POST', body: '{"topic": "orders"} {"group": "billing", "topic": "orders"}' })
+    await kafka.waitFor('billing', { topic: 'orders' })
   })
   it('misses a record after its last read', async () => {
     const kafka = await oncelog.start('--topic', 'orders')

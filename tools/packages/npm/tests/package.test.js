@@ -51,6 +51,14 @@ test('send takes each form of record', async () => {
   await kafka.stop()
 })
 
+test('a read hides no record, and a check of nothing fails', async () => {
+  const kafka = await oncelog.start('--fixture', 'shop.jsonl')
+  assert.equal((await kafka.records('orders', 1)).length, 2)
+  await assert.rejects(kafka.records('reciepts'), /did you mean receipts/)
+  await assert.rejects(kafka.waitFor('billing', { topic: 'receipts', timeout: 2000 }), /group billing does not exist/)
+  await kafka.stop()
+})
+
 test('a frozen broker does not hold back the end of a test', { timeout: 30_000 }, async () => {
   const kafka = await oncelog.start()
   await kafka.fault('drop api=Produce topic=orders')

@@ -115,9 +115,11 @@ class Broker:
         return bool(json.loads(answer)["committed"])
 
     def records(self, topic: str, count: int = 0, *, timeout: float = 30) -> list[Record]:
-        """Return all committed records of a topic.
+        """Return the records of a topic that a ``read_committed`` consumer gets.
 
-        With a count, wait for that many records, and return the oldest. If there are more, issue a RuntimeWarning.
+        With a count, first wait until there are that many, and return all that are there. Without one, raise a
+        RuntimeError if the topic does not exist. An open transaction delays the call by up to 2 s, or until the timeout
+        if committed records lie behind it.
         """
         response = ask(self.console, "GET", "/api/wait/records", timeout=timeout, topic=topic, count=count)
         _reads.add(self.console, topic)

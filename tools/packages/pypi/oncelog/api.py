@@ -71,8 +71,8 @@ def ask(
         connection.close()
     _unresponsive.discard(console)
     for note in response.headers.get_all("Oncelog-Note", []):
-        # With -W error, tests rely on the notes about members that do not fetch, and about further records.
-        _warn(note, may_fail=bool(query.get("members")) or "you get only the oldest" in note)
+        # With -W error, tests rely on the notes about members that do not fetch.
+        _warn(note, may_fail=bool(query.get("members")))
     if response.status < 300:
         return answer
     reason = answer.decode().strip()

@@ -153,6 +153,7 @@ def test_a_frozen_broker_does_not_hold_back_a_failure(pytester):
         def test_frozen(kafka, monkeypatch):
             monkeypatch.setattr(oncelog._problems, "_TIMEOUT", 0.1)
             kafka.fault("drop api=Produce topic=orders")
+            kafka.send("orders", "a")
             kafka.records("orders")
             os.kill(kafka.pid, signal.SIGSTOP)
             os.waitpid(kafka.pid, os.WUNTRACED)

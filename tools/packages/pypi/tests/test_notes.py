@@ -9,17 +9,19 @@ import oncelog
 
 pytest_plugins = ["pytester"]
 
+IDLE = '{"topic": "orders"} {"group": "billing", "topic": "orders"}'
+
 
 @pytest.mark.parametrize("options", [[], ["-W", "error"]])
 def test_pytest_shows_the_notes_of_passing_tests(pytester: pytest.Pytester, options: list[str]) -> None:
+    pytester.makefile(".jsonl", idle=IDLE)
     pytester.makepyfile(
         test_shop="""
 import oncelog, pytest
 
-@pytest.mark.oncelog("--topic", "orders")
-def test_reads(kafka):
-    assert kafka.records("orders.DLT") == []
-    kafka.wait_for("biling", topic="orders")
+@pytest.mark.oncelog("--fixture", "idle.jsonl")
+def test_waits(kafka):
+    kafka.wait_for("billing", topic="orders")
 
 def test_kills(kafka):
     kafka.fault("kill node=1")
@@ -35,11 +37,10 @@ def test_pauses(paused):
 """
     )
     result = pytester.runpytest_subprocess(*options)
-    result.assert_outcomes(passed=3, warnings=4)
+    result.assert_outcomes(passed=3, warnings=3)
     result.stdout.fnmatch_lines(
         [
-            "*test_shop.py:5: RuntimeWarning: oncelog: *topic orders.DLT does not exist*",
-            "*test_shop.py:6: RuntimeWarning: oncelog: *group biling does not exist*",
+            "*test_shop.py:5: RuntimeWarning: oncelog: the wait has checked nothing*",
             "test_shop.py::test_kills",
             "*no client has ever connected*",
         ]
@@ -68,17 +69,25 @@ def test_checks_nothing(kafka):
 
 
 def test_a_program_shows_a_note_although_warnings_are_errors(pytester: pytest.Pytester) -> None:
-    program = "import oncelog\nwith oncelog.start() as kafka: assert kafka.records('orders') == []"
+    pytester.makefile(".jsonl", idle=IDLE)
+    program = "import oncelog\nwith oncelog.start('--fixture=idle.jsonl') as k: k.wait_for('billing', topic='orders')"
     result = pytester.run(sys.executable, "-W", "error", "-c", program)
     assert result.ret == 0
-    result.stderr.fnmatch_lines(["<string>:2: RuntimeWarning: oncelog: *topic orders does not exist*"])
+    result.stderr.fnmatch_lines(["<string>:2: RuntimeWarning: oncelog: the wait has checked nothing*"])
+
+
+def test_a_check_of_nothing_fails(kafka: oncelog.Broker) -> None:
+    kafka.reset(fixture="shop.jsonl")
+    with pytest.raises(RuntimeError, match="did you mean receipts"):
+        kafka.records("reciepts")
+    with pytest.raises(TimeoutError, match="group billing does not exist"):
+        kafka.wait_for("billing", topic="receipts", timeout=2)
 
 
 @pytest.mark.filterwarnings("error")
-def test_further_records_can_be_an_error(kafka: oncelog.Broker) -> None:
+def test_a_count_hides_no_record(kafka: oncelog.Broker) -> None:
     kafka.reset(fixture="shop.jsonl")
-    with pytest.raises(RuntimeWarning, match="only the oldest"):
-        kafka.records("orders", 1)
+    assert len(kafka.records("orders", 1)) == 2
 
 
 def test_waits_for_both_members_and_a_topic(kafka: oncelog.Broker) -> None:
@@ -101,8 +110,8 @@ def test_a_record_after_the_last_read_has_a_note(recwarn: pytest.WarningsRecorde
     assert "since the test last read" in str(recwarn.pop(RuntimeWarning).message)
 
 
-def test_input_after_the_last_wait_has_a_note(recwarn: pytest.WarningsRecorder) -> None:
-    with oncelog.start("--topic", "orders") as kafka:
+def test_input_after_the_last_wait_has_a_note(recwarn: pytest.WarningsRecorder, pytester: pytest.Pytester) -> None:
+    with oncelog.start("--fixture", str(pytester.makefile(".jsonl", idle=IDLE))) as kafka:
         kafka.wait_for("billing", topic="orders")
         subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"late\n", check=True)
     assert "the input orders grew" in str(recwarn[-1].message)

@@ -98,6 +98,7 @@ def test_a_fault_that_never_happens_fails_the_block():
         kafka.fault("drop topic=odrers")
 
 
+@pytest.mark.oncelog("--topic", "orders")
 def test_a_killed_broker_returns_when_its_fault_ends(kafka):
     kafka.fault("kill node=1")
     with pytest.raises(RuntimeError, match=r"(?s)cluster did not respond in time.*broker 1 +is still down"):

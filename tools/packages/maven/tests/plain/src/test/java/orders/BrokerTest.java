@@ -36,6 +36,13 @@ class BrokerTest {
         assertTrue(invalid.getMessage().contains("timeout"), invalid.getMessage());
     }
 
+    @Test
+    void aReadOfAMissingTopicFails(@Oncelog Broker kafka) throws Exception {
+        kafka.send("dead-letters", "a");
+        IOException e = assertThrows(IOException.class, () -> kafka.records("dead-leters"));
+        assertTrue(e.getMessage().contains("did you mean dead-letters?"), e.getMessage());
+    }
+
     /** A terminal sends Ctrl-C to the JVM's process group, and shutdown hooks such as Spring's still need the broker then. */
     @Test
     void isOutsideTheProcessGroupOfTheJvm(@Oncelog Broker kafka) throws Exception {

@@ -180,6 +180,7 @@ class ExplanationTest {
         @Test
         void fails(@Oncelog(flags = HANGS) Broker kafka) throws Exception {
             kafka.fault("drop api=Produce topic=hangs");
+            kafka.send("hangs", "a");
             kafka.records("hangs");
             assertEquals(0, new ProcessBuilder("sh", "-c", "kill -STOP " + hangingBroker().pid()).start().waitFor());
             fail("its own failure");

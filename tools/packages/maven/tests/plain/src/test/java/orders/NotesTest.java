@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertLinesMatch;
 import io.github.oncelog.Broker;
 import io.github.oncelog.Oncelog;
 import io.github.oncelog.StoredRecord;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -13,13 +15,14 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that the broker's notes are printed, and fail no test. */
 class NotesTest {
     @Test
     void printsTheNotesOfAPassingTest() {
         assertLinesMatch(
-                Stream.of(".*topic orders.DLT does not exist.*", ".*group biling does not exist.*", ".*no client has ever connected.*"),
+                Stream.of(".*the wait has checked nothing.*", ".*no client has ever connected.*"),
                 Run.standardErrorOf(ChecksNothing.class).lines().filter(line -> line.startsWith("oncelog: note: ")));
     }
 
@@ -87,9 +90,10 @@ class NotesTest {
 
     static class ChecksNothing {
         @Test
-        void passes(@Oncelog(flags = "--topic=unused") Broker kafka) throws Exception {
-            assertEquals(List.of(), kafka.records("orders.DLT"));
-            kafka.waitFor("biling", "unused");
+        void passes(@Oncelog(flags = "--topic=unused") Broker kafka, @TempDir Path directory) throws Exception {
+            String idle = "{\"topic\": \"unused\"} {\"group\": \"billing\", \"topic\": \"unused\"}";
+            kafka.reset(Files.writeString(directory.resolve("idle.jsonl"), idle));
+            kafka.waitFor("billing", "unused");
             kafka.fault("kill node=1");
         }
     }

@@ -74,7 +74,7 @@ class SendTest {
         List<String> want = List.of(
                 "0 [-1, 0] [-1, 0] [z=[-1, 0], a=[49], z=null]", "1 null [-61, -68] [a=[49]]", "2 [107] null []");
         assertEquals(want, kafka.binaryRecords("bytes").stream().map(SendTest::describe).toList());
-        assertEquals(want.subList(0, 1), kafka.binaryRecords("bytes", 1).stream().map(SendTest::describe).toList());
+        assertEquals(want, kafka.binaryRecords("bytes", 1).stream().map(SendTest::describe).toList());
     }
 
     private static String describe(BinaryRecord record) {

@@ -176,13 +176,19 @@ public final class Broker {
         return api().await(timeout, "/api/wait/transaction", "id", transactionalId).getAsJsonObject().get("committed").getAsBoolean();
     }
 
-    /** Returns the committed records that are in a topic now, as text. For other data, use {@link #binaryRecords(String)}. */
+    /**
+     * Returns the records of a topic that a {@code read_committed} consumer gets, as text. For other data, use
+     * {@link #binaryRecords(String)}. An open transaction delays the call by up to 2 s, or until the timeout if committed records
+     * lie behind it.
+     *
+     * @throws IOException if the topic does not exist
+     */
     public List<StoredRecord> records(String topic) throws IOException, InterruptedException {
         return records(topic, 0);
     }
 
     /**
-     * Waits until a topic has the given number of committed records, and returns the oldest ones. A count of 0 returns all.
+     * Waits until a topic has the given number of committed records, and returns all that are there.
      * To find duplicates, wait for the group and use {@link #records(String)}.
      */
     public List<StoredRecord> records(String topic, int count) throws IOException, InterruptedException {
