@@ -18,8 +18,9 @@ import (
 // brokers implements proxy.Inside for a single broker or a cluster. Rules act in the proxy's goroutines, so they use
 // this list of the brokers, and never Cluster.Servers, which tests read without a lock.
 type brokers struct {
-	open     func(context.Context, *member) (*Server, error) // Cluster.open; nil for a single broker
-	voters   int                                             // the number of a cluster's first brokers
+	rig      rig.Rig           // runs the brokers of a cluster; empty for a single broker
+	voters   int               // the number of a cluster's first brokers; 0 for a single broker
+	note     func(text string) // writes to the log of the test that has started the cluster
 	holds    inject.Holds
 	restarts sync.WaitGroup
 
@@ -27,26 +28,20 @@ type brokers struct {
 	members []*member  // sorted by node id
 }
 
-// replacements names what to use instead of the faults that Fault does not take.
-var replacements = map[fault.Act]string{
-	fault.Clock:    "Server.Clock",
-	fault.SlowDisk: "Cluster.Faults(node).SetRules",
-	fault.FailDisk: "Cluster.Faults(node).SetRules",
-	fault.Isolate:  "Cluster.Network.Cut with the names from HostName",
-	fault.Pause:    "Rig.Pause of package rig",
-}
-
 // Check returns an error if the rule cannot be carried out.
 func (b *brokers) Check(rule fault.Rule) error {
+	nodes := b.nodes()
 	switch {
 	case !rule.Act.Inside():
 		return nil
-	case replacements[rule.Act] != "":
-		return fmt.Errorf("brokertest does not support %s as a rule: use %s", rule.Act, replacements[rule.Act])
-	case rule.Act == fault.Kill && b.open == nil:
-		return errors.New("kill needs a Cluster: use StartCluster, which can also start a single broker")
+	case rule.Act == fault.Clock:
+		return errors.New("brokertest does not support clock as a rule: use Server.Clock")
+	case rule.Act == fault.Isolate && len(nodes) == 1:
+		return errors.New("isolate needs other brokers: use StartCluster with 3 brokers")
+	case b.voters == 0 && (rig.IsOutage(rule.Act) || rule.Act == fault.SlowDisk || rule.Act == fault.FailDisk):
+		return fmt.Errorf("%s needs a Cluster: use StartCluster, which can also start a single broker", rule.Act)
 	}
-	return rig.CheckTarget(rule, b.nodes())
+	return rig.CheckTarget(rule, nodes)
 }
 
 // Do injects the fault of a rule that Check accepts.
@@ -57,15 +52,13 @@ func (b *brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (strin
 	case fault.Expire:
 		outcome, err := inject.Expire(ctx, b.running(), e.TransactionalID)
 		return outcome, nil, err
-	case fault.Kill:
-		return b.kill(ctx, e)
 	}
-	return "", nil, fmt.Errorf("brokertest does not support %s as a rule", rule.Act)
+	return b.breakBroker(ctx, rule, e)
 }
 
 // add appends a broker that does not run yet.
 func (b *brokers) add(node int32, options Options) *member {
-	m := &member{id: node, lifecycle: iomutex.New()}
+	m := &member{id: node, brokers: b, lifecycle: iomutex.New()}
 	m.options.Store(&options)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -101,19 +94,22 @@ func (b *brokers) running() (all []*broker.Broker) {
 	return all
 }
 
-// anyAlive returns the first broker that runs, or nil.
-func (b *brokers) anyAlive() *Server {
+// anyAlive returns a broker that runs, preferably one without a fault, or nil.
+func (b *brokers) anyAlive() (found *Server) {
+	healthy := b.rig.Healthy()
 	for _, m := range b.all() {
-		if s := m.alive(); s != nil {
-			return s
+		if s := m.alive(); s != nil && (found == nil || s.Broker == healthy) {
+			found = s
 		}
 	}
-	return nil
+	return found
 }
 
-// current returns the broker for an operation on the whole cluster: that of s or, if a rule has killed s, one that runs.
+// current returns the broker for an operation on the whole cluster: that of s or, if a rule has
+// killed or impaired s, the one of anyAlive.
 func (s *Server) current() *broker.Broker {
-	if other := s.faults.brokers.anyAlive(); other != nil && s.stale.Load() {
+	b := &s.faults.brokers
+	if other := b.anyAlive(); other != nil && s.inCluster && (s.stale.Load() || b.all()[s.NodeID()-1].isImpaired()) {
 		return other.Broker
 	}
 	return s.Broker

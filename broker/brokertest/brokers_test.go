@@ -182,6 +182,7 @@ func TestABrokerFaultWithoutEffectNeverHappened(t *testing.T) {
 			"hold-markers txid=other", "hold-markers topic=other", "hold-markers topic=orders partition=1", "hold-markers api=Metadata",
 			"hold-coordinator txid=other", "hold-coordinator api=EndTxn nth=2",
 			"kill topic=other", "kill node=3", "kill api=EndTxn txid=other", "kill api=Produce topic=other", "kill api=DescribeTransactions",
+			"pause node=3", "pause topic=other", "isolate topic=other", "fail-disk api=Produce topic=other", "slow-disk by=1s topic=other",
 		} {
 			end := addRule(t, s, rule)
 			mustSucceed(t, beginPayment(t, s).EndTransaction(t.Context(), kgo.TryCommit))
@@ -208,11 +209,16 @@ func (r *refusedTest) Fatalf(format string, args ...any) {
 func TestARefusedRuleNamesTheRemedy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		single, inCluster := brokertest.Start(t, brokertest.Options{}), brokertest.StartCluster(t, 3, brokertest.Options{}).Servers[0]
+		alone := brokertest.StartCluster(t, 1, brokertest.Options{}).Servers[0]
 		for s, rules := range map[*brokertest.Server]map[string]string{
-			single: {"kill": "StartCluster", "clock by=1s": "Server.Clock", "unknown-id": "--schema-registry"},
+			single: {
+				"kill": "StartCluster", "pause": "StartCluster", "isolate": "StartCluster", "fail-disk": "StartCluster",
+				"slow-disk by=1s": "StartCluster", "clock by=1s": "Server.Clock", "unknown-id": "--schema-registry",
+			},
+			alone: {"isolate": "StartCluster with 3 brokers"},
 			inCluster: {
-				"kill": "needs node=", "kill node=4": "broker 4 does not exist", "pause node=1": "Rig.Pause",
-				"isolate node=1": "Network.Cut", "fail-disk node=1": "Cluster.Faults", "slow-disk node=1 by=1s": "Cluster.Faults",
+				"kill": "needs node=", "kill node=4": "broker 4 does not exist", "pause": "needs node=",
+				"isolate node=4": "broker 4 does not exist", "fail-disk": "needs node=", "slow-disk node=0 by=1s": "broker 0 does not exist",
 			},
 		} {
 			for rule, want := range rules {
@@ -230,6 +236,8 @@ func TestARefusedRuleNamesTheRemedy(t *testing.T) {
 func TestAFailedTestShowsItsBrokerFault(t *testing.T) {
 	for rule, want := range map[string]string{
 		"kill node=1": "killed", "kill api=EndTxn": "killed", "expire api=EndTxn": "expire", "hold-markers txid=pay": "hold-markers",
+		"pause api=EndTxn for=1s": "pause", "isolate node=1 for=1s": "isolate", "slow-disk node=1 by=1s": "slow-disk",
+		"fail-disk node=1 for=1s": "fail-disk",
 	} {
 		for _, shared := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {

@@ -3,7 +3,7 @@
 //
 //   - [Start] starts one broker. [StartCluster] starts several, which a test can kill and restart.
 //   - [Server.Fault] loses, delays, repeats or rejects the requests of clients, and breaks transactions.
-//     [Cluster.Fault] also kills brokers.
+//     [Cluster.Fault] also kills, pauses and isolates brokers, and breaks their disks.
 //   - [Server.WaitFor], [Server.WaitForTransaction] and [Server.Records] replace sleeps. A [Cluster] has them too.
 //   - [Server.Clear], [Server.Reset] and [Server.ResetTo] let several tests use one broker.
 //
@@ -125,11 +125,14 @@ func Start(t testing.TB, options Options) *Server {
 // Open starts an in-memory broker outside of a test. The caller must stop it. With Options.TCP, each call takes another
 // port, unless the property listeners names one.
 func Open(ctx context.Context, options Options) (*Server, error) {
-	s, err := open(ctx, withEvents(options), new(faults))
+	s, config, err := newServer(withEvents(options), new(faults))
 	if err != nil {
 		return nil, err
 	}
-	s.faults.brokers.add(s.NodeID(), options).server.Store(s)
+	if s.Broker, err = broker.Open(ctx, config); err != nil {
+		return nil, err
+	}
+	s.faults.brokers.add(s.NodeID(), options).server = s
 	s.faults.failures.running = func() *Server { return s }
 	if err := s.createTopics(ctx, options.Topics); err != nil {
 		return nil, errors.Join(err, s.Stop())
@@ -137,8 +140,9 @@ func Open(ctx context.Context, options Options) (*Server, error) {
 	return s, nil
 }
 
-// open starts a broker whose clients get the given faults.
-func open(ctx context.Context, options Options, faults *faults) (*Server, error) {
+// newServer returns a Server whose clients get the given faults, and the configuration with which
+// the caller opens its Broker.
+func newServer(options Options, faults *faults) (*Server, broker.Config, error) {
 	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), host: options.Host, properties: maps.Clone(properties), faults: faults}
 	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
 	config := broker.Config{
@@ -147,7 +151,7 @@ func open(ctx context.Context, options Options, faults *faults) (*Server, error)
 	}
 	switch {
 	case options.TCP && options.Network != nil:
-		return nil, errors.New("the options TCP and Network cannot be used together")
+		return nil, config, errors.New("the options TCP and Network cannot be used together")
 	case options.TCP:
 		s.properties["listeners"] = "PLAINTEXT://127.0.0.1:0"
 		config.Listen = s.tapped(freeport.ListenAt)
@@ -162,15 +166,7 @@ func open(ctx context.Context, options Options, faults *faults) (*Server, error)
 	if _, inMemory := s.FS.(*vfs.Mem); !inMemory && s.FS != vfs.OS {
 		s.properties["oncelog.first.producer.id"] = "0" // the broker cannot see that a wrapped file system is in memory
 	}
-	if err := s.applyProperties(options.Properties); err != nil {
-		return nil, err
-	}
-	b, err := broker.Open(ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	s.Broker = b
-	return s, nil
+	return s, config, s.applyProperties(options.Properties)
 }
 
 // applyProperties adds the settings of a test, and that of the variable ONCELOG_STRICT, to the defaults in s.properties.

@@ -28,7 +28,7 @@ const faultTime = 30 * time.Second
 // already and, in a cluster, the requests to all brokers. A reset removes the rule.
 //
 // It takes the rules for requests in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md, and
-// bump-epoch, expire, hold-markers and hold-coordinator. In a cluster, it also takes kill; see [Cluster.Fault].
+// bump-epoch, expire, hold-markers and hold-coordinator. For the faults of brokers, see [Cluster.Fault].
 func (s *Server) Fault(t testing.TB, rule string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), faultTime)
@@ -51,9 +51,11 @@ func (s *Server) Fault(t testing.TB, rule string) {
 	})
 }
 
-// Fault injects a fault into the requests to all brokers, as Server.Fault does. It also takes kill, as in
-// "kill api=EndTxn for=2s" or "kill topic=orders". The broker starts again when the fault ends, unless the test has started
-// or stopped it since. Its entry in Servers is stale until Start or StartAll renews it, so use the methods of Cluster.
+// Fault injects a fault into the requests to all brokers, as Server.Fault does. It also takes kill,
+// pause, isolate, slow-disk and fail-disk, as in "kill api=EndTxn for=2s" or "pause topic=orders".
+//
+// A killed broker starts again when the fault ends, unless the test has started or stopped it since.
+// Its entry in Servers is stale until Start or StartAll renews it, so use the methods of Cluster.
 func (c *Cluster) Fault(t testing.TB, rule string) {
 	t.Helper()
 	s := c.anyServer()
@@ -139,16 +141,19 @@ func (s *Server) Close(ctx context.Context) error {
 	if s.stale.Load() {
 		return errStale
 	}
-	return s.close(ctx)
+	if ctx.Err() != nil {
+		s.recordKill()
+	}
+	if wasClosed := s.closed.Swap(true); s.inCluster && !wasClosed {
+		return s.faults.brokers.rig.Stop(ctx, s.NodeID())
+	}
+	return s.Broker.Close(ctx)
 }
 
-func (s *Server) close(ctx context.Context) error {
-	if ctx.Err() != nil {
-		s.faults.killed.Store(s)
-		s.faults.atKill.Store(s.faults.progress())
-	}
-	s.closed.Store(true)
-	return s.Broker.Close(ctx)
+// recordKill records that s is being killed, for the check at the end of the test.
+func (s *Server) recordKill() {
+	s.faults.killed.Store(s)
+	s.faults.atKill.Store(s.faults.progress())
 }
 
 // close stops the proxy, if there is one, and reports a kill that no client can have noticed.

@@ -29,9 +29,9 @@ func (s *Server) reach() []kgo.Opt {
 	own := s.Access().Client
 	seeds := append([]string{s.Address()}, s.faults.founders...)
 	if own.TLS == nil && own.Mechanism == "" {
-		return []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(s.dialOwn)}
+		return []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(s.dialReachable)}
 	}
-	options := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(ownclient.WithTLS(s.faults.logins.record(s.dialOwn), own.TLS))}
+	options := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(ownclient.WithTLS(s.faults.logins.record(s.dialReachable), own.TLS))}
 	if own.Mechanism == "" {
 		return options
 	}
@@ -50,6 +50,19 @@ func explainDenial(err error) error {
 		return err
 	}
 	return fmt.Errorf("the client of brokertest lacks a permission; add the listener's own username= or certificate to super.users: %w", err)
+}
+
+// dialReachable is like dialOwn, but fails for a broker that a rule has paused or isolated. The
+// client then turns to the others, and neither waits for that broker nor reads its outdated state.
+func (s *Server) dialReachable(ctx context.Context, network, address string) (net.Conn, error) {
+	rig := &s.faults.brokers.rig
+	for _, b := range rig.Brokers() {
+		state := rig.State(b.NodeID())
+		if state != "" && strings.HasSuffix(address, fmt.Sprint(":", protocol.PortOf(b.Addr()))) {
+			return nil, &net.OpError{Op: "dial", Net: network, Err: fmt.Errorf("broker %d is %s", b.NodeID(), state)}
+		}
+	}
+	return s.dialOwn(ctx, network, address)
 }
 
 // dialOwn opens a connection that no fault rule affects.

@@ -65,7 +65,7 @@ func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, p
 		outcome, err := r.passTime(ctx, rule.By)
 		return outcome, nil, err
 	}
-	node, err := inject.Target(ctx, r.Nodes(), r.Brokers(), e)
+	node, err := inject.Target(ctx, r, e)
 	if err != nil {
 		return "", nil, err
 	}
@@ -101,13 +101,28 @@ func (m *member) addDiskFault(what string, rules ...vfs.Rule) (string, proxy.End
 	}, nil
 }
 
-// applyDiskFaultsLocked passes the rules of all disk faults to the disk.
+// applyDiskFaultsLocked passes the rules of all disk faults to the disk, unless they are suspended.
 func (m *member) applyDiskFaultsLocked() {
 	var all []vfs.Rule
 	for _, f := range m.faults {
-		all = append(all, *f...)
+		if m.suspensions == 0 {
+			all = append(all, *f...)
+		}
 	}
 	m.disk.SetRules(all...)
+}
+
+// suspendDiskFaults lets the disk work until restore is called, so that a broker that is ending
+// does not wait for it.
+func (m *member) suspendDiskFaults() (restore func()) {
+	add := func(n int) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.suspensions += n
+		m.applyDiskFaultsLocked()
+	}
+	add(1)
+	return func() { add(-1) }
 }
 
 // hasDiskFault reports whether a disk fault is active.

@@ -2,10 +2,12 @@ package rig
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/inject"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -45,18 +47,27 @@ func (m *member) whileRunning(do func(*broker.Broker)) error {
 func (m *member) kill() error {
 	return m.whileRunning(func(b *broker.Broker) {
 		began := time.Now()
-		m.set(nil)
-		m.disk.SetRules() // a dying broker does not wait for a slow disk
-		inject.Kill(b.Close)
-		m.paused.open() // as after a real kill, the next process is not paused
-		m.mu.Lock()
-		m.applyDiskFaultsLocked()
-		m.mu.Unlock()
+		at, cancel := context.WithCancel(context.Background())
+		cancel()
+		// The error is ignored: the next start recovers the directory as a killed process leaves it.
+		_ = m.end(at, b)
 		// The event must follow all those of the broker, so other brokers may have reacted before it. Took shows that.
 		killed := event.Of(event.Broker)
 		killed.State, killed.Took = "killed", time.Since(began)
 		m.config.Events.Sink(m.id.Load()).Add(&killed)
 	})
+}
+
+// end closes the running broker b, and ends its pause. The caller holds the lifecycle mutex.
+func (m *member) end(ctx context.Context, b *broker.Broker) error {
+	m.set(nil)
+	m.rig.outages.Forget(fault.Pause, m.id.Load())
+	if ctx.Err() == nil {
+		m.resume() // a graceful shutdown needs the network
+	}
+	defer m.paused.open() // as after a real kill, the next process is not paused
+	defer m.suspendDiskFaults()()
+	return b.Close(ctx)
 }
 
 // pause blocks all network traffic of the broker. It fails unless the broker is running, because one that is starting
@@ -69,18 +80,19 @@ func (m *member) pause() error {
 	})
 }
 
-// terminate shuts the broker down gracefully, as SIGTERM would, and waits for it. It does nothing if the broker is not running.
-func (m *member) terminate(ctx context.Context) error {
-	if err := m.lifecycle.LockContext(ctx); err != nil {
-		return fmt.Errorf("broker %d is being started: %w", m.id.Load(), err)
+// stop implements Rig.Stop.
+func (m *member) stop(ctx context.Context) error {
+	if !m.lifecycle.TryLock() {
+		if err := m.lifecycle.LockContext(ctx); err != nil {
+			return fmt.Errorf("broker %d is being started: %w", m.id.Load(), err)
+		}
 	}
 	defer m.lifecycle.Unlock()
 	b := m.alive()
 	if b == nil {
 		return nil
 	}
-	m.set(nil)
-	return b.Close(ctx)
+	return m.end(ctx, b)
 }
 
 // begin starts the broker in a new goroutine, and returns before it serves. It does nothing if a start is already in progress.
@@ -95,7 +107,9 @@ func (m *member) begin() {
 	m.start = s
 	go func() {
 		defer close(s.done)
-		s.err = m.open(ctx)
+		if s.err = m.open(ctx); s.err != nil {
+			s.err = errors.Join(ctx.Err(), s.err)
+		}
 	}()
 }
 
@@ -106,23 +120,10 @@ func (m *member) open(ctx context.Context) error {
 		return err
 	}
 	defer m.lifecycle.Unlock()
-	m.rig.mu.Lock()
-	closed := m.rig.closed
-	m.rig.mu.Unlock()
-	switch {
-	case closed:
-		return inject.ErrClosed
-	case m.alive() != nil:
-		return nil
-	}
 	for {
 		changed, spoilt := m.disk.Changed(), m.hasDiskFault()
-		b, err := broker.Open(ctx, m.config)
-		if err == nil {
-			m.set(b)
-			return nil
-		}
-		if !spoilt {
+		err := m.openOnce(ctx)
+		if err == nil || !spoilt {
 			return err
 		}
 		select {
@@ -133,16 +134,51 @@ func (m *member) open(ctx context.Context) error {
 	}
 }
 
-// close ends the broker's disk faults, pause and isolation, cancels a pending start, and shuts the broker down.
-func (m *member) close(ctx context.Context) error {
-	m.disk.SetRules()
-	m.paused.open()
-	m.isolated.open()
+// openOnce opens the broker, unless it is running. The caller holds the lifecycle mutex.
+func (m *member) openOnce(ctx context.Context) error {
+	m.rig.mu.Lock()
+	closed := m.rig.closed
+	m.rig.mu.Unlock()
+	switch {
+	case closed:
+		return inject.ErrClosed
+	case m.alive() != nil:
+		return nil
+	}
+	b, err := broker.Open(ctx, m.config)
+	if err == nil {
+		m.set(b)
+	}
+	return err
+}
+
+// reopen implements Rig.Reopen.
+func (m *member) reopen(ctx context.Context) error {
+	m.cancelStart()
+	m.mu.Lock()
+	m.start = nil // AwaitServing must not return its error any more
+	m.mu.Unlock()
+	m.lifecycle.Lock()
+	defer m.lifecycle.Unlock()
+	return m.openOnce(ctx)
+}
+
+// cancelStart implements Rig.CancelStart.
+func (m *member) cancelStart() {
 	m.mu.Lock()
 	newest := m.start
 	m.mu.Unlock()
-	if newest != nil {
+	if newest != nil && !newest.over() {
 		newest.cancel()
+		defer m.suspendDiskFaults()()
+		<-newest.done
 	}
-	return m.terminate(ctx)
+}
+
+// close ends the broker's pause and isolation, cancels a pending start, and shuts the broker down.
+func (m *member) close(ctx context.Context) error {
+	m.paused.open()
+	m.isolated.open()
+	m.cancelStart()
+	return m.stop(ctx)
 }

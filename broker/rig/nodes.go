@@ -57,15 +57,30 @@ func (r *Rig) Kill(node int32) error {
 // terminateTime limits a graceful shutdown. After it, the broker stops as if killed.
 const terminateTime = 20 * time.Second
 
-// Terminate shuts a broker down gracefully, and returns when it has stopped. The broker must not be paused.
+// Terminate shuts a broker down gracefully, and returns when it has stopped.
 func (r *Rig) Terminate(node int32) error {
+	ctx, cancel := context.WithTimeout(context.Background(), terminateTime)
+	defer cancel()
+	return r.Stop(ctx, node)
+}
+
+// Stop closes a broker as broker.Broker.Close does, if it runs. That ends the broker's pause, and
+// the faults of its disk do not affect the shutdown.
+func (r *Rig) Stop(ctx context.Context, node int32) error {
 	m, err := r.find(node)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), terminateTime)
-	defer cancel()
-	return m.terminate(ctx)
+	return m.stop(ctx)
+}
+
+// Reopen is like Start, but returns when the broker serves, or with the error of its one attempt.
+func (r *Rig) Reopen(ctx context.Context, node int32) error {
+	m, err := r.find(node)
+	if err != nil {
+		return err
+	}
+	return m.reopen(ctx)
 }
 
 // Ended reports whether the broker is not running.
@@ -84,6 +99,10 @@ func (r *Rig) Starting(node int32) bool {
 
 // Start restarts a stopped broker with its existing data. It returns before the broker serves; see AwaitServing.
 func (r *Rig) Start(node int32) error { return r.on(node, (*member).begin) }
+
+// CancelStart gives up what Start has begun, unless the broker serves already. The error of
+// AwaitServing then wraps context.Canceled.
+func (r *Rig) CancelStart(node int32) error { return r.on(node, (*member).cancelStart) }
 
 // AwaitServing waits until a broker that was started serves clients.
 func (r *Rig) AwaitServing(ctx context.Context, node int32) error {

@@ -19,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // A Rig holds the brokers that Open has opened. It is safe for concurrent use, and the zero value is empty.
@@ -51,6 +52,8 @@ type member struct {
 	broker *broker.Broker // nil while it is not running
 	faults []*[]vfs.Rule  // of the disk
 	start  *start         // the newest; nil if there was none
+
+	suspensions int // the faults of the disk have no effect while it is above 0
 }
 
 // Open starts a broker with config, adds it to the brokers that r controls, and returns it. Unless r.Plain is set, it
@@ -94,7 +97,7 @@ func (r *Rig) OpenAll(ctx context.Context, configs ...broker.Config) error {
 // installHooks replaces FS, Listen, Dial and HoldTransaction in config with versions through which faults are injected
 // into this broker.
 func (m *member) installHooks(config *broker.Config) {
-	listen, dial := config.Listen, config.Dial
+	listen, dial, hold := config.Listen, config.Dial, config.HoldTransaction
 	config.FS = m.disk
 	config.Listen = func(network, address string) (net.Listener, error) {
 		l, err := listen(network, address)
@@ -134,6 +137,9 @@ func (m *member) installHooks(config *broker.Config) {
 		return behind(c, in, out), nil
 	}
 	config.HoldTransaction = func(ctx context.Context, txid, topic string, partition int32) {
+		if hold != nil {
+			hold(ctx, txid, topic, partition)
+		}
 		m.rig.holds.Await(ctx, m.id.Load(), txid, topic, partition)
 	}
 }
@@ -261,5 +267,7 @@ func (m *member) set(b *broker.Broker) {
 
 // emitState emits a Broker event with the state that a fault has caused, because the broker cannot report that itself.
 func (m *member) emitState(state string) {
-	inject.EmitState(m.config.Events, m.id.Load(), state)
+	e := event.Of(event.Broker)
+	e.State = state
+	m.config.Events.Sink(m.id.Load()).Add(&e)
 }

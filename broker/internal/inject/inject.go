@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/protocol/event"
 )
 
 // The outcomes of a kill and of its end, as formats for a node ID.
@@ -25,9 +25,20 @@ var ErrClosed = errors.New("the brokers are being closed")
 
 var errNoID = errors.New("the request names no transactional id")
 
-// Target returns the ID of the broker that a fault applies to: the node of e, or the only one of nodes, or the leader of
-// e's first partition.
-func Target(ctx context.Context, nodes []int32, running []*broker.Broker, e fault.Event) (int32, error) {
+// A Cluster has the brokers that a fault can affect, as a rig.Rig does.
+type Cluster interface {
+	Nodes() []int32
+	Brokers() []*broker.Broker
+	Healthy() *broker.Broker
+}
+
+// Target returns the ID of the broker that a fault applies to: the node of e, or the only broker of
+// c, or the leader of e's first partition.
+func Target(ctx context.Context, c Cluster, e fault.Event) (int32, error) {
+	nodes, running := c.Nodes(), c.Brokers()
+	if b := c.Healthy(); b != nil { // a broker with a fault may still name a former leader
+		running = slices.Insert(running, 0, b)
+	}
 	switch {
 	case e.Node >= 0:
 		return e.Node, nil
@@ -56,19 +67,4 @@ func Expire(ctx context.Context, running []*broker.Broker, txid string) (string,
 		}
 	}
 	return "", fmt.Errorf("%s has no coordinator at the moment", txid)
-}
-
-// Kill stops a broker through its Close method as SIGKILL would, without waiting for requests in flight.
-func Kill(closeBroker func(context.Context) error) {
-	at, cancel := context.WithCancel(context.Background())
-	cancel()
-	// The error is ignored: the next start recovers the directory as a killed process leaves it.
-	_ = closeBroker(at)
-}
-
-// EmitState emits a Broker event with the state that a fault has caused. events may be nil.
-func EmitState(events *event.Ring, node int32, state string) {
-	e := event.Of(event.Broker)
-	e.State = state
-	events.Sink(node).Add(&e)
 }

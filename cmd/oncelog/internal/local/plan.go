@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/quorum"
 )
 
 // A Plan describes the layout of a cluster of several brokers on this machine.
@@ -65,10 +64,8 @@ func (p *Plan) Node(id int32) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.Properties = map[string]string{
-		"node.id": fmt.Sprint(id), "log.dirs": filepath.Join(p.Dir, fmt.Sprint(id)), "controller.listener.names": "CONTROLLER",
-		"listeners": fmt.Sprintf("%s://%s,CONTROLLER://%s", p.Listener, n.Address, n.Controller),
-	}
+	n.Properties = quorum.Settings(id, p.Listener+"://"+n.Address, n.Controller, nil)
+	n.Properties["log.dirs"] = filepath.Join(p.Dir, fmt.Sprint(id))
 	if int(id) <= len(p.Racks) {
 		n.Properties["broker.rack"] = p.Racks[id-1]
 	}
@@ -97,16 +94,13 @@ func (p *Plan) Nodes(n int) (nodes []*Node, err error) {
 // reaches another.
 func Introduce(nodes []*Node, address func(from, to *Node) string) {
 	for _, n := range nodes {
-		var voters []string
+		voters := map[int32]string{n.ID: n.Controller}
 		for _, other := range nodes {
-			at := other.Controller
 			if other != n {
-				at = address(n, other)
+				voters[other.ID] = address(n, other)
 			}
-			voters = append(voters, fmt.Sprintf("%d@%s", other.ID, at))
 		}
-		slices.Sort(voters)
-		n.Properties["controller.quorum.voters"] = strings.Join(voters, ",")
+		n.Properties["controller.quorum.voters"] = quorum.Voters(voters)
 	}
 }
 
