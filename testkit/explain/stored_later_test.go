@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/testkit/explain"
 )
@@ -164,25 +163,6 @@ func TestOtherHeadersInTheSameTransaction(t *testing.T) {
 		s.must(s.commit(p))
 		s.wantMissingOrHeaders(missing, "committed without")
 	})
-}
-
-// The events of an older broker have only the hashes of whole records.
-func TestEventsWithoutTheSecondHash(t *testing.T) {
-	for script, want := range map[string]string{"# a / a": "", "# a / b": "are lost", "# a / # a": "are lost", "a / # a": onlyHeaders} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newStage(t, 1, keepForever)
-			s.behindFaults("drop").play(script)
-			all := s.events()
-			for i := range all {
-				text := strings.Replace(string(all[i].AppendJSON(nil)), `"digests_without_headers"`, `"unknown"`, 1)
-				all[i] = event.Event{}
-				s.must(all[i].UnmarshalJSON([]byte(text)))
-			}
-			if _, text := s.summary(all, 5); !strings.Contains(text, want) || (text == "") != (want == "") {
-				t.Errorf("%s: want %q, got:\n%s", script, want, text)
-			}
-		})
-	}
 }
 
 // playTransactions runs a script of one transactional producer. "a" stores a record in orders-0, and "A" one in out-0.

@@ -29,7 +29,7 @@ type Attempt struct {
 	Result  Result
 	Records []uint64 // the digests of its first records; nil if they are not known
 
-	// WithoutHeaders is like Records, for only their keys and values. Older brokers do not report it, so it is then equal to Records.
+	// WithoutHeaders is like Records, for only their keys and values. It equals Records for a batch without headers.
 	WithoutHeaders []uint64
 }
 
