@@ -172,3 +172,47 @@ func TestCreatePartitionsTellsNoneFromNull(t *testing.T) {
 		}
 	}
 }
+
+// The list of all topics is sorted only if it is short. A longer one is not sorted in either
+// direction, also for a client that leaves out the internal topics.
+func TestMetadataDoesNotSortALongList(t *testing.T) {
+	internals := []string{offsetsTopic, txnTopic, shareTopic}
+	for internal := range len(internals) + 1 {
+		synctest.Test(t, func(t *testing.T) {
+			b, _ := open(t, map[string]string{
+				"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+				"share.coordinator.state.topic.num.partitions": "1",
+			})
+			for _, name := range internals[:internal] {
+				if err := b.ensureInternal(t.Context(), name); err != nil {
+					t.Fatal(err)
+				}
+			}
+			list := func() (names []string) {
+				for _, one := range metadataOf(t, b) {
+					if !one.IsInternal {
+						names = append(names, *one.Topic)
+					}
+				}
+				return names
+			}
+			var created []string
+			for i := range 9 {
+				created = append(created, fmt.Sprint("t", i))
+				if err := b.EnsureTopic(t.Context(), created[i], 1); err != nil {
+					t.Fatal(err)
+				}
+				got := list()
+				if !slices.Equal(slices.Sorted(slices.Values(got)), created) || !slices.Equal(got, list()) {
+					t.Fatalf("got %v and %v, want one order of %v", got, list(), created)
+				}
+				if isShort := len(created)+internal < 5; slices.IsSorted(got) != isShort {
+					t.Errorf("beside %d internal topics, the order is %v", internal, got)
+				}
+				if slices.Reverse(got); len(got) > 2 && slices.IsSorted(got) {
+					t.Errorf("beside %d internal topics, the order is the reverse of %v", internal, got)
+				}
+			}
+		})
+	}
+}
