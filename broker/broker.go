@@ -24,7 +24,6 @@ import (
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/broker/share"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
-	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/internal/sleep"
@@ -131,10 +130,10 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	if err := auth.CheckClasses(b.cfg.Properties); err != nil {
+	if b.plan, err = s.Plan(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	if b.plan, err = s.Plan(); err != nil {
+	if err := s.CheckProtection(b.plan, b.cfg.providers()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	b.endpoints = &server.Endpoints{FS: b.cfg.FS, Dial: b.cfg.Dial, Image: b.image, Logger: b.logger}

@@ -369,6 +369,7 @@ func TestOpenListenersAreWarnedOf(t *testing.T) {
 	} {
 		if _, several := c.settings["cluster.id"]; several {
 			c.settings["listeners"] += ",CONTROLLER://127.0.0.1:9093"
+			c.settings["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"
 		}
 		synctest.Test(t, func(t *testing.T) {
 			log := new(journal)

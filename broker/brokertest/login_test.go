@@ -108,18 +108,3 @@ func testLogins(t *testing.T, protocol string) {
 		}
 	}
 }
-
-func TestAListenerWithoutAnIssuerIsLogged(t *testing.T) {
-	for issuer, warns := range map[string]bool{"": true, "https://issuer": false} {
-		synctest.Test(t, func(t *testing.T) {
-			log := new(journal)
-			brokertest.Start(t, brokertest.Options{Logger: log.logger(), Properties: map[string]string{
-				"listeners": "SASL_PLAINTEXT://127.0.0.1:9092", "sasl.enabled.mechanisms": "OAUTHBEARER",
-				"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys", "sasl.oauthbearer.expected.issuer": issuer,
-			}})
-			if got := log.take(); strings.Contains(got, "any issuer") != warns {
-				t.Errorf("with the issuer %q, the log has %q", issuer, got)
-			}
-		})
-	}
-}

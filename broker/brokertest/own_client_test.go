@@ -499,6 +499,7 @@ func TestTheReportDoesNotBlameATokenForUnreachableKeys(t *testing.T) {
 		server := brokertest.Start(test, brokertest.Options{Properties: map[string]string{
 			"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms": auth.OAuthBearer,
 			"sasl.oauthbearer.jwks.endpoint.url": "http://127.0.0.1:1/keys", // in the network of the test
+			"sasl.oauthbearer.expected.issuer":   "issuer",
 		}})
 		encode := base64.RawURLEncoding.EncodeToString
 		token := encode([]byte(`{"alg":"RS256"}`)) + "." + encode([]byte(`{"sub":"alice"}`)) + "." + encode([]byte("signature"))

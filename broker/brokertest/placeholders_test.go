@@ -80,11 +80,10 @@ func TestPlaceholdersAreNoPasswords(t *testing.T) {
 	})
 }
 
+// A listener with logins would prevent the start.
 func TestSecretsThatLookLikePlaceholdersAreLogged(t *testing.T) {
 	log := new(journal)
-	brokertest.Start(t, brokertest.Options{Logger: log.logger(), Properties: map[string]string{
-		"listeners": "SASL_PLAINTEXT://127.0.0.1:9092", "sasl.enabled.mechanisms": "PLAIN", adminJAAS: placeholderLine,
-	}})
+	brokertest.Start(t, brokertest.Options{Logger: log.logger(), Properties: map[string]string{adminJAAS: placeholderLine}})
 	if lines := log.take(); !strings.Contains(lines, adminJAAS) || !strings.Contains(lines, "config.providers") || strings.Contains(lines, "/secrets") {
 		t.Errorf("the log has %q", lines)
 	}

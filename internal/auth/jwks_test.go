@@ -40,7 +40,9 @@ func rsaIssuer(t *testing.T, bits int) (modulus []byte, sign func(subject string
 // withRSAKey returns an OAUTHBEARER configuration whose key set has one RSA key with the further JSON members given. If
 // failure is not nil, fetching the key set fails with it.
 func withRSAKey(t *testing.T, members string, failure error) *SASL {
-	settings := ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys"})
+	settings := ForClient(map[string]string{
+		"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys", "sasl.oauthbearer.allow.unverified.issuer": "true",
+	})
 	s, err := NewSASL(settings, []string{OAuthBearer}, nil, nil, func(context.Context, *url.URL, *tls.Config) ([]byte, error) {
 		return []byte(`{"keys":[{"kty":"RSA","e":"AQAB",` + members + `}]}`), failure
 	})

@@ -51,12 +51,6 @@ func tokenCheck(s Settings, read ReadFile, fetch Fetch) (func(context.Context, s
 	return newSigned(s, keys, func(ctx context.Context, from *url.URL) ([]byte, error) { return fetch(ctx, from, secure) })
 }
 
-// acceptsAnyIssuer reports whether s requires signed tokens but no particular issuer.
-func acceptsAnyIssuer(s Settings) bool {
-	signed := shortClass(s.forMechanism(OAuthBearer, handlerClass)) != unsignedTokens
-	return signed && s.forMechanism(OAuthBearer, "sasl.oauthbearer.expected.issuer") == ""
-}
-
 // keyServerTLS returns the TLS configuration for fetching the keys that verify tokens, from the TLS settings among the
 // options of the login module. Source: JaasOptionsUtils.
 func keyServerTLS(s Settings, read ReadFile) (*tls.Config, error) {
@@ -125,6 +119,10 @@ func newSigned(s Settings, location string, fetch fetchKeys) (func(context.Conte
 		skew = time.Duration(seconds) * time.Second
 	}
 	audience, issuer := SplitList(get("expected.audience")), get("expected.issuer")
+	if issuer == "" && !strings.EqualFold(get("allow.unverified.issuer"), "true") {
+		return nil, errors.New("set sasl.oauthbearer.expected.issuer to the issuer (iss) that a token must name. " +
+			"To accept tokens of any issuer that uses these keys, set sasl.oauthbearer.allow.unverified.issuer=true")
+	}
 	subject, scope := cmp.Or(get("sub.claim.name"), "sub"), cmp.Or(get("scope.claim.name"), "scope")
 	return func(ctx context.Context, text string) (*Identity, error) {
 		token, err := jwt.ParseSigned(text, signatures)

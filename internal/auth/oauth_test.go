@@ -90,6 +90,32 @@ func logInWith(t *testing.T, s *SASL, token string) (*Identity, error) {
 	return who, err
 }
 
+// keysAt returns the settings that accept the tokens of an issuer whose keys are at location.
+func keysAt(location string) Settings {
+	return ForClient(map[string]string{
+		"sasl.oauthbearer.jwks.endpoint.url": location, "sasl.oauthbearer.expected.audience": "kafka",
+		"sasl.oauthbearer.expected.issuer": "https://issuer",
+	})
+}
+
+// As in Kafka, an expected issuer is checked although unverified ones are allowed.
+func TestUnverifiedIssuer(t *testing.T) {
+	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
+	i.addKey("one")
+	for expected, accepts := range map[string]bool{"": true, "https://issuer": false} {
+		settings := keysAt("https://issuer/keys")
+		settings.values["sasl.oauthbearer.expected.issuer"] = expected
+		settings.values["sasl.oauthbearer.allow.unverified.issuer"] = "true"
+		s, err := NewSASL(settings, []string{OAuthBearer}, nil, nil, i.fetch)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := logInWith(t, s, i.token("one", map[string]any{"iss": "https://else"})); (err == nil) != accepts {
+			t.Errorf("with the expected issuer %q, a token of another one got %v", expected, err)
+		}
+	}
+}
+
 func TestTokensAreChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
@@ -140,7 +166,7 @@ func TestTokensAreChecked(t *testing.T) {
 func TestTokensOfOtherIssuers(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 	i.addKey("one")
-	s, err := NewSASL(ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys", "sasl.oauthbearer.expected.audience": "kafka"}), []string{OAuthBearer}, nil, nil, i.fetch)
+	s, err := NewSASL(keysAt("https://issuer/keys"), []string{OAuthBearer}, nil, nil, i.fetch)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +195,7 @@ func TestKeysAreChosenAsInKafka(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := NewSASL(ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file:///keys", "sasl.oauthbearer.expected.audience": "kafka"}), []string{OAuthBearer}, nil, nil,
+	s, err := NewSASL(keysAt("file:///keys"), []string{OAuthBearer}, nil, nil,
 		func(context.Context, *url.URL, *tls.Config) ([]byte, error) { return keys, nil })
 	if err != nil {
 		t.Fatal(err)
@@ -185,7 +211,7 @@ func TestKeysAreFetchedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 		i.addKey("one")
-		s, err := NewSASL(ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys", "sasl.oauthbearer.expected.audience": "kafka"}), []string{OAuthBearer}, nil, nil, i.fetch)
+		s, err := NewSASL(keysAt("https://issuer/keys"), []string{OAuthBearer}, nil, nil, i.fetch)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -227,7 +253,7 @@ func TestAFileOfKeysIsReadAtOnce(t *testing.T) {
 		"":                               "file:///keys: line 1: unexpected end of JSON input",
 		`{"kty": "EC"}`:                  "file:///keys has no keys",
 	} {
-		s, err := NewSASL(ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file:///keys", "sasl.oauthbearer.expected.audience": "kafka"}), []string{OAuthBearer}, nil, nil,
+		s, err := NewSASL(keysAt("file:///keys"), []string{OAuthBearer}, nil, nil,
 			func(context.Context, *url.URL, *tls.Config) ([]byte, error) { return []byte(text), nil })
 		switch {
 		case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
@@ -257,7 +283,7 @@ func TestUnknownKeysAreIgnored(t *testing.T) {
 		`{"keys":[` + strings.Replace(own, `"use":"sig"`, `"use":"enc"`, 1) + `]}`:                                                                                    "has no keys that sign",
 		`{"keys":[{"kty":"new"}]}`: "its key 1 was ignored",
 	} {
-		s, err := NewSASL(ForClient(map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file:///keys", "sasl.oauthbearer.expected.audience": "kafka"}), []string{OAuthBearer}, nil, nil,
+		s, err := NewSASL(keysAt("file:///keys"), []string{OAuthBearer}, nil, nil,
 			func(context.Context, *url.URL, *tls.Config) ([]byte, error) { return []byte(text), nil })
 		if want != "" {
 			if err == nil || !strings.Contains(err.Error(), want) {
@@ -332,6 +358,7 @@ func FuzzTokens(f *testing.F) {
 	s, err := NewSASL(ForClient(map[string]string{
 		"sasl.jaas.config":                   plainModule + ` required user_alice="a long secret";`,
 		"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys",
+		"sasl.oauthbearer.expected.issuer":   "https://issuer",
 	}), mechanisms, func(string, string) (Credential, bool) {
 		return Credential{Salt: []byte("salt"), Iterations: 4096, StoredKey: []byte{1}, ServerKey: []byte{2}}, true
 	}, nil,

@@ -47,7 +47,6 @@ type SASL struct {
 	begin      map[string]func() Exchange
 	lifetimes  map[string]time.Duration
 	users      Users
-	anyIssuer  bool
 }
 
 // Users returns a user's SCRAM credential for a mechanism, and reports whether the user exists. For an unknown user it
@@ -81,7 +80,6 @@ func NewSASL(s Settings, enabled []string, users Users, read ReadFile, fetch Fet
 			offered.Mechanisms = append(offered.Mechanisms, name)
 		}
 		offered.begin[name] = begin
-		offered.anyIssuer = offered.anyIssuer || name == OAuthBearer && acceptsAnyIssuer(s)
 		lifetime, err := parseMilliseconds(s.forMechanism(name, "connections.max.reauth.ms"))
 		if err != nil {
 			all = append(all, fmt.Errorf("connections.max.reauth.ms: %w", err))
@@ -109,9 +107,6 @@ func newMechanism(s Settings, name string, users Users, read ReadFile, fetch Fet
 	}
 	return newOAuthBearer(s, read, fetch)
 }
-
-// AcceptsAnyIssuer reports whether the listener accepts signed tokens without checking their issuer.
-func (s *SASL) AcceptsAnyIssuer() bool { return s.anyIssuer }
 
 // Begin starts a login with the given mechanism. It returns false if the mechanism is not offered.
 func (s *SASL) Begin(mechanism string) (Exchange, bool) {

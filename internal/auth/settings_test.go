@@ -125,6 +125,7 @@ func TestKeysOfTokensFromAServerWithAnOwnCA(t *testing.T) {
 	i.addKey("one")
 	s, err := NewSASL(ForListener(map[string]string{
 		"sasl.oauthbearer.jwks.endpoint.url": "https://issuer/keys", "sasl.oauthbearer.expected.audience": "kafka",
+		"sasl.oauthbearer.expected.issuer":             "https://issuer",
 		"listener.name.x.oauthbearer.sasl.jaas.config": oauthModule + ` required ssl.truststore.location="trust.p12" ssl.truststore.password="changeit";`,
 	}, "X"), []string{OAuthBearer}, nil, readTestFile, func(ctx context.Context, from *url.URL, config *tls.Config) ([]byte, error) {
 		secure = config

@@ -2,6 +2,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +25,16 @@ func Settings(node int32, clients, controller string, voters map[int32]string) m
 		settings["controller.quorum.bootstrap.servers"] = strings.Join(slices.Sorted(maps.Values(voters)), ",")
 	}
 	return settings
+}
+
+// MapController gives the listener CONTROLLER of Settings the protocol PLAINTEXT, unless the protocol
+// map in settings has it already. A broker with TLS or logins does not start without such an entry.
+func MapController(settings map[string]string) {
+	const name = "listener.security.protocol.map"
+	protocols := cmp.Or(settings[name], "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL")
+	if !strings.Contains(","+strings.ToUpper(strings.Join(strings.Fields(protocols), "")), ",CONTROLLER:") {
+		settings[name] = protocols + ",CONTROLLER:PLAINTEXT"
+	}
 }
 
 // Voters returns the value of controller.quorum.voters for controller addresses by node id.

@@ -153,10 +153,7 @@ func (es *Endpoints) loadLogins(e *Endpoint, s *settings.Broker) error {
 	if err != nil {
 		return fmt.Errorf("listener %s: %w", e.Name, err)
 	}
-	before := e.sasl.Swap(logins)
-	if logins.AcceptsAnyIssuer() && (before == nil || !before.AcceptsAnyIssuer()) {
-		es.Logger.Warn("a listener accepts tokens of any issuer that uses its keys; set sasl.oauthbearer.expected.issuer", "listener", e.Name)
-	}
+	e.sasl.Store(logins)
 	return nil
 }
 

@@ -10,6 +10,7 @@
 //	group.go         lists the group configs
 //	share.go         lists the settings of share groups, and share_coordinator.go those of their coordinator
 //	parse.go         merges the static and dynamic settings of a broker; warnings.go logs the doubtful ones
+//	protection.go    refuses a start with less protection than the settings ask for
 //	dynamic.go       reads and validates the settings that are stored in the metadata
 //	new_values.go    rejects new values that the parser reads and Kafka does not
 //	describe.go      builds the entries of DescribeConfigs

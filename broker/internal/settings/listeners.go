@@ -131,7 +131,7 @@ func (s *Broker) lacksControllerNames() bool {
 	return isKRaft && len(s.controllerListeners) == 0
 }
 
-// errNoProtocol returns the error for a listener that is not in the protocol map. That of a controller need not be.
+// errNoProtocol returns the error for a listener that is not in the protocol map.
 func (s *Broker) errNoProtocol(l Listener) error {
 	advice := fmt.Sprintf("set the security protocol of %s in listener.security.protocol.map to one of %s",
 		l.Name, strings.Join(securityProtocols, ", "))

@@ -131,7 +131,7 @@ var threadCounts = []string{
 // Source: DynamicConfig.Broker.validate, DynamicThreadPool.validateReconfiguration, LogCleaner.validateReconfiguration.
 func (s *Broker) checkNewDynamic(name, value string, one bool) error {
 	k := brokerKey(name)
-	if k != nil && k.isIgnoredIfStored() {
+	if k != nil && k.isIgnoredIfStored() || slices.Contains(policies, name) {
 		return errNotDynamic(name)
 	}
 	if k == nil || !k.dynamic {

@@ -74,6 +74,7 @@ func (p *Plan) Node(id int32) (*Node, error) {
 			n.Properties[name] = value
 		}
 	}
+	quorum.MapController(n.Properties)
 	return n, nil
 }
 

@@ -26,8 +26,7 @@ func (f *devFlags) placeListener(properties map[string]string, portGiven bool) e
 		return cli.Usage("the setting listeners=%s cannot be used with --brokers %d: dev chooses each broker's address. "+
 			"Pass --port and omit --processes to keep the listener's name and protocol, or use oncelog serve", value, f.brokers)
 	case configured && !portGiven:
-		f.warnings = append(f.warnings, strayListenerSettings(properties)...)
-		return nil
+		return f.checkListenerSettings(properties)
 	}
 	for _, l := range splitListeners(value) {
 		if l.address == "" {
@@ -50,7 +49,9 @@ func (f *devFlags) placeListener(properties map[string]string, portGiven bool) e
 	if f.brokers > 1 {
 		explained = append(explained, "CONTROLLER")
 	}
-	f.warnings = append(f.warnings, strayListenerSettings(properties, explained...)...)
+	if err := f.checkListenerSettings(properties, explained...); err != nil {
+		return err
+	}
 	if f.brokers > 1 {
 		delete(properties, "listeners")
 	}

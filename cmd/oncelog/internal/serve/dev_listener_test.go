@@ -31,9 +31,11 @@ func TestAPortChangesOnlyTheAddress(t *testing.T) {
 			want: "PLAINTEXT", warning: "the listener OPEN://:1 is dropped"},
 		{name: "a PLAINTEXT that is less secure", settings: "listeners=SASL_SSL://:1" + protocolMap + "SASL_SSL:SASL_SSL,PLAINTEXT:SSL",
 			want: "SASL_SSL"},
-		{name: "a misspelled listener", settings: "listeners=SSL://:1 listener.name.sssl.ssl.client.auth=required",
-			want: "SSL", warning: "listener.name.sssl.ssl.client.auth has no effect"},
-		{name: "a listener in capitals", settings: "listeners=SSL://:1 listener.name.SSL.ssl.client.auth=required",
+		{name: "a misspelled listener", settings: "listeners=SSL://:1 listener.name.sssl.ssl.key.password=x",
+			want: "SSL", warning: "listener.name.sssl.ssl.key.password has no effect"},
+		{name: "certificates for a removed listener", settings: "listener.name.ssl.ssl.client.auth=required",
+			want: "PLAINTEXT", warning: "listener.name.ssl.ssl.client.auth has no effect"},
+		{name: "a listener in capitals", settings: "listeners=SSL://:1 listener.name.SSL.ssl.client.auth=none",
 			want: "SSL", warning: "begin with listener.name.ssl."},
 		{name: "the old address", settings: "listeners=SSL://:1 advertised.listeners=SSL://a:1", port: 7, want: "SSL"},
 		{name: "the default address", settings: "advertised.listeners=PLAINTEXT://a:9092", want: "PLAINTEXT"},
@@ -81,6 +83,18 @@ func TestListenersThatAPortCannotMove(t *testing.T) {
 		test.flags.set = []string{test.setting}
 		if _, err := test.flags.devProperties(true); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want %q", test.setting, err, test.want)
+		}
+	}
+}
+
+func TestCertificatesForAMisspelledListenerPreventTheStart(t *testing.T) {
+	for _, name := range []string{"sssl", "SSL"} {
+		for _, portGiven := range []bool{false, true} {
+			f := devFlags{brokers: 1}
+			f.set = []string{"listeners=SSL://:1", "listener.name." + name + ".ssl.client.auth=required"}
+			if _, err := f.devProperties(portGiven); err == nil || !strings.Contains(err.Error(), "write listener.name.ssl.ssl.client.auth") {
+				t.Errorf("%s, with --port %t: %v", name, portGiven, err)
+			}
 		}
 	}
 }

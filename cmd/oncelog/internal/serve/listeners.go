@@ -1,11 +1,13 @@
 package serve
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/auth"
 )
 
@@ -58,22 +60,33 @@ func protocolOf(properties map[string]string, name string) string {
 // listenerPrefix returns the prefix of the settings that apply only to the named listener.
 func listenerPrefix(name string) string { return auth.ListenerPrefix + strings.ToLower(name) + "." }
 
-// strayListenerSettings returns a warning for each setting with the prefix of a listener that does not exist. If its name
-// is misspelled, the listener that was meant may be open. added names the listeners that are not in properties yet.
-func strayListenerSettings(properties map[string]string, added ...string) (warnings []string) {
+// checkListenerSettings warns of each setting with the prefix of a listener that does not exist. It
+// returns a usage error instead if such a setting requires certificates, and may be meant for a
+// listener that would then be open. added names the listeners that are not in properties yet.
+func (f *brokerFlags) checkListenerSettings(properties map[string]string, added ...string) error {
+	const clientAuth = "ssl.client.auth"
 	names := slices.Concat(added, []string{firstClientListener(properties)})
+	meant := "" // the prefix of a listener with TLS that has no ssl.client.auth of its own
 	for _, l := range splitListeners(properties["listeners"]) {
 		names = append(names, l.name)
+		if strings.HasSuffix(protocolOf(properties, l.name), "SSL") && properties[listenerPrefix(l.name)+clientAuth] == "" {
+			meant = cmp.Or(meant, listenerPrefix(l.name))
+		}
 	}
 	for _, setting := range []string{"controller.listener.names", "inter.broker.listener.name", "security.inter.broker.protocol"} {
 		names = append(names, auth.SplitList(properties[setting])...)
 	}
 	for _, setting := range slices.Sorted(maps.Keys(properties)) {
 		belongs := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(setting, listenerPrefix(name)) })
-		if strings.HasPrefix(setting, auth.ListenerPrefix) && !belongs {
-			warnings = append(warnings, fmt.Sprintf("the setting %s has no effect, because it belongs to no listener; "+
-				"the settings of the first listener for clients begin with %s", setting, listenerPrefix(firstClientListener(properties))))
+		if belongs || !strings.HasPrefix(setting, auth.ListenerPrefix) {
+			continue
 		}
+		requires := strings.HasSuffix(setting, "."+clientAuth) && strings.EqualFold(strings.TrimSpace(properties[setting]), "required")
+		if requires && meant != "" {
+			return cli.Usage("the setting %s belongs to no listener; remove it, or write %s", setting, meant+clientAuth)
+		}
+		f.warnings = append(f.warnings, fmt.Sprintf("the setting %s has no effect, because it belongs to no listener; "+
+			"the settings of the first listener for clients begin with %s", setting, listenerPrefix(firstClientListener(properties))))
 	}
-	return warnings
+	return nil
 }

@@ -197,7 +197,9 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	if err != nil {
 		return err
 	}
-	f.warnings = append(f.warnings, strayListenerSettings(properties)...)
+	if err := f.checkListenerSettings(properties); err != nil {
+		return err
+	}
 	for _, warning := range f.warnings {
 		newLogger(a, false).Warn(warning)
 	}
