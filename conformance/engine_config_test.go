@@ -22,7 +22,7 @@ func TestParseExpect(t *testing.T) {
 		"txn/empty/1\n\ntxn/empty/1 # again\n": "line 3: txn/empty/1 is listed twice",
 		"# known\ntxn/emty/1\n":                "line 2: no case has the id \"txn/emty/1\"",
 		"txn/empty/1 # f\xfcr\n":               "line 1: not UTF-8, save the file as UTF-8",
-		"t\x00x\x00":                           `line 1: no case has the id "t\x00x\x00"`,
+		"t\x00x\x00":                           "line 1: not UTF-8, save the file as UTF-8",
 	} {
 		if _, err := ParseExpect(strings.NewReader(list)); !errors.Is(err, ErrConfig) || err.Error() != want {
 			t.Errorf("%q: %v, want %s", list, err, want)

@@ -108,7 +108,7 @@ func TestWrongEventsAreNamedByTheirLines(t *testing.T) {
 			t.Errorf("%s\n got %v\nwant %s", line, err, want)
 		}
 	}
-	if _, err := ReadHistory(strings.NewReader("{\x00\"\x00")); err == nil || !strings.Contains(err.Error(), "line 1: invalid character") {
+	if _, err := ReadHistory(strings.NewReader("{\x00\"\x00")); err == nil || !strings.Contains(err.Error(), "line 1: not UTF-8") {
 		t.Errorf("UTF-16: %v", err)
 	}
 }

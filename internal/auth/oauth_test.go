@@ -248,7 +248,7 @@ func TestAFileOfKeysIsReadAtOnce(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"\uFEFF" + string(keys) + "\r\n": "",
-		"{\x00":                          "file:///keys: line 1: invalid character",
+		"{\x00":                          "file:///keys: line 1: not UTF-8",
 		"{\r\n\"keys\": [\r\n{,":         "file:///keys: line 3: invalid character",
 		"":                               "file:///keys: line 1: unexpected end of JSON input",
 		`{"kty": "EC"}`:                  "file:///keys has no keys",

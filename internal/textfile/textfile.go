@@ -22,6 +22,10 @@ import (
 // ErrNotUTF8 indicates that a line is in another encoding, such as Latin-1.
 var ErrNotUTF8 = errors.New("not UTF-8, save the file as UTF-8")
 
+// IsText reports whether b is text in UTF-8. A zero byte is valid UTF-8, but not text: UTF-16
+// without a byte-order mark would otherwise be read as other names, values and passwords.
+func IsText(b []byte) bool { return utf8.Valid(b) && bytes.IndexByte(b, 0) < 0 }
+
 // A LineError is an error in one line of a text.
 type LineError struct {
 	Line int // counted from 1
@@ -101,7 +105,7 @@ func (s *Scanner) Scan() bool {
 	switch {
 	case len(line) > s.maxLine:
 		s.err = s.tooLong(s.number)
-	case !s.bytes && !utf8.Valid(line):
+	case !s.bytes && !IsText(line):
 		s.err = &LineError{s.number, ErrNotUTF8}
 	default:
 		s.line = line
@@ -176,7 +180,7 @@ func Clean(text []byte) ([]byte, error) {
 }
 
 // ReadAll reads a text of at most limit bytes, and returns it as Clean does. A line that is not
-// valid UTF-8 is a *LineError.
+// text in UTF-8 is a *LineError.
 func ReadAll(r io.Reader, limit int) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {
@@ -190,7 +194,7 @@ func ReadAll(r io.Reader, limit int) ([]byte, error) {
 	}
 	number := 0
 	for line := range bytes.Lines(text) {
-		if number++; !utf8.Valid(line) {
+		if number++; !IsText(line) {
 			return nil, &LineError{number, ErrNotUTF8}
 		}
 	}

@@ -48,6 +48,7 @@ func TestLinesAreReadAsEditorsSaveThem(t *testing.T) {
 func TestTextThatCannotBeReadIsNamed(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"Latin-1":                          {"a\nM\xfcller\n", "line 2: not UTF-8, save the file as UTF-8"},
+		"UTF-16 with no mark":              {"a\x00b\x00\n\x00", "line 1: not UTF-8, save the file as UTF-8"},
 		"half a mark":                      {"\xff", "line 1: not UTF-8, save the file as UTF-8"},
 		"a long line":                      {"a\n123456789\nb\n", "line 2: longer than 8 bytes"},
 		"a line longer than all that fits": {"a\nb\n" + strings.Repeat("c", 100), "line 3: longer than 8 bytes"},
@@ -162,7 +163,7 @@ func TestDocumentsAreReadAsEditorsSaveThem(t *testing.T) {
 		"[7]":                                        "line 1: json: cannot unmarshal array",
 		"":                                           "line 1: unexpected end of JSON input",
 		"{\n\"names\": [\"\xe9\"]}":                  "line 2: not UTF-8, save the file as UTF-8",
-		"\x00{\x00}":                                 `line 1: invalid character '\x00'`,
+		"\x00{\x00}":                                 "line 1: not UTF-8",
 	} {
 		var got string
 		v := sample{}

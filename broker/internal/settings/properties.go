@@ -32,8 +32,7 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 			}
 			first = lines.Line()
 		}
-		// UTF-16 without a mark is valid UTF-8. All its names would be unknown, so the broker would start with the defaults.
-		if !utf8.ValidString(line) || strings.Contains(line, "\x00") {
+		if !textfile.IsText([]byte(line)) {
 			return nil, &textfile.LineError{Line: lines.Line(), Err: textfile.ErrNotUTF8}
 		}
 		setting += line
