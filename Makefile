@@ -17,7 +17,7 @@ SOAK     ?= 10m
 KGO      := v1.22.2
 # go test starts packages in the order of its arguments, so each list of packages begins with those that take longest.
 RACE     ?= ./broker/brokertest ./replication ./broker ./testkit/await ./log ./broker/... ./log/... ./replication/... ./txn/... ./testkit/... ./internal/... \
-	./conformance/... ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/processes ./cmd/oncelog/internal/try/... \
+	./protocol/connfail ./protocol/logfetch ./conformance/... ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/processes ./cmd/oncelog/internal/try/... \
 	./cmd/oncelog/internal/local ./cmd/oncelog/internal/demo/web
 
 # No target is a file.
