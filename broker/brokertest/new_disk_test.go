@@ -40,7 +40,7 @@ func (s *scene) loseCopies(lose func(node int32), nodes ...int32) {
 
 func (s *scene) removeDirectory(node int32) { s.must(s.Faults(node).RemoveAll(s.partitionDir())) }
 
-// eraseOrigin makes the data directory of a stopped broker look as if release a9fa025 had created it.
+// eraseOrigin removes the origin from the data directory of a stopped broker, as in an older layout.
 func (s *scene) eraseOrigin(node int32) {
 	f, err := s.Faults(node).OpenFile("data/raft.slots", os.O_RDWR, 0)
 	s.must(err)

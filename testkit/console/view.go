@@ -228,7 +228,7 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node, first [
 	left := keepPartitions(topics, first, v.limits.partitions)
 	for _, t := range topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("topic %s: %v", nameOf(t), err))
+			s.Warnings = append(s.Warnings, apiname.InErrorText(fmt.Sprintf("topic %s: %v", nameOf(t), err)))
 			continue
 		}
 		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions)), id: t.TopicID}

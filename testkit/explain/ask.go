@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 )
@@ -76,7 +77,7 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 	note := func(i int, a Answer, err error) {
 		a.About = questions[i].text
 		if err != nil {
-			a.Error = err.Error()
+			a.Error = apiname.InErrorText(err.Error())
 		}
 		answers[i] = a
 	}

@@ -66,7 +66,7 @@ func (c *cluster) joinShareGroup(t *testing.T) error {
 	return kerr.ErrorForCode(answer.ErrorCode)
 }
 
-// A broker that starts on the data of release 4ee7413 keeps share.version at 1, so that it can go back to that release.
+// A broker that starts on the data of release 4ee7413 keeps share.version at 1, because an upgrade raises no feature.
 func TestShareVersionIsNotRaisedByItself(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, _ []string) {
 		if !strings.Contains(t.Name(), "/4ee7413/") {
