@@ -30,11 +30,12 @@ type quorumMember struct {
 	CaughtUp  int64 `json:"caughtUp"`
 }
 
-// localQuorum returns the state of the metadata's Raft group. Leader is -1 unless this node leads the group.
+// localQuorum returns the state of the metadata's Raft group. Leader is -1 unless this node leads the group
+// and is in contact with a majority. An idle leader notices the loss of its majority only much later.
 func (b *Broker) localQuorum() quorumState {
 	group := b.metadata.Group()
 	l := group.Leadership()
-	if !l.Ready {
+	if voters := group.Voters(); !l.Ready || len(b.member.Heard(voters)) <= len(voters)/2 {
 		return quorumState{Leader: -1}
 	}
 	state := quorumState{Leader: l.Leader, Epoch: l.Epoch, HighWatermark: group.HighWatermark()}

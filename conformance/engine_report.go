@@ -155,9 +155,6 @@ func (r Report) Summary() string {
 	line += fmt.Sprintf(" · %.1f s", r.Seconds)
 	if r.Count(Skip) == len(r.Results) {
 		line += " · nothing was checked"
-		if r.Count(Skip) > r.NotRun() {
-			line += "; --strict-skip makes a skipped case fail the run"
-		}
 	}
 	return line
 }

@@ -32,25 +32,36 @@ func (a Anomaly) String() string {
 
 // Floors are the minimum amounts of work that a run must do to count: a run without load finds no anomaly and proves nothing.
 type Floors struct {
-	Acked, Ended, Kills int // in each round
-	Aborted, Committed  int // transactions in the whole run
-	Transactions        int // with a known outcome, in the whole run
-	Transformed         int // pipeline output records that a read_committed reader sees
-	Read, Positions     int // records read by tailing readers; offset commits of groups
-	Grants              int // producer ids granted
+	// These apply to each round, and the others to the whole run.
+	Acked int `json:"acked,omitempty"`
+	Ended int `json:"ended,omitempty"`
+	Kills int `json:"kills,omitempty"`
 
-	Faults    map[string]int // how often each fault was injected
-	AllFaults int            // total number of injected faults
+	Aborted      int `json:"aborted,omitempty"`      // transactions
+	Committed    int `json:"committed,omitempty"`    // transactions
+	Transactions int `json:"transactions,omitempty"` // with a known outcome
+	Transformed  int `json:"transformed,omitempty"`  // pipeline output records that a read_committed reader sees
+	Read         int `json:"read,omitempty"`         // records read by tailing readers
+	Positions    int `json:"positions,omitempty"`    // offset commits of groups
+	Grants       int `json:"grants,omitempty"`       // producer ids granted
 
-	Transfers int // between accounts, committed
-	Polled    int // records that transactions read
+	Faults    map[string]int `json:"faults,omitempty"`     // how often each fault was injected
+	AllFaults int            `json:"all_faults,omitempty"` // total number of injected faults
 
-	ClientKills, Zombies, LateCopies, LostAnswers, Cuts int
+	Transfers int `json:"transfers,omitempty"` // between accounts, committed
+	Polled    int `json:"polled,omitempty"`    // records that transactions read
 
-	Taken           int // records delivered to members of the group that changes its protocol
-	ProtocolChanges int // protocol changes of that group's members
+	ClientKills int `json:"client_kills,omitempty"`
+	Zombies     int `json:"zombies,omitempty"`
+	LateCopies  int `json:"late_duplicates,omitempty"`
+	LostAnswers int `json:"lost_responses,omitempty"`
+	Cuts        int `json:"cuts,omitempty"`
 
-	Delivered, Redelivered int // records delivered to share group workers; redeliveries among them
+	Taken           int `json:"taken,omitempty"`            // records delivered to members of the group that changes its protocol
+	ProtocolChanges int `json:"protocol_changes,omitempty"` // protocol changes of that group's members
+
+	Delivered   int `json:"delivered,omitempty"`   // records delivered to share group workers
+	Redelivered int `json:"redelivered,omitempty"` // redeliveries among them
 }
 
 // Figures count how much work a run did.

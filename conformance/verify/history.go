@@ -51,6 +51,7 @@ const (
 	Round     Kind = "round"     // a round of faults starts
 	Tolerate  Kind = "tolerate"  // anomalies named Value are reported, but do not fail the run
 	Complete  Kind = "complete"  // the history must have all final observations; a missing one makes it inconclusive
+	Minimums  Kind = "minimums"  // the run must reach Floors; otherwise it is inconclusive
 	Kill      Kind = "kill"      // a broker was killed or shut down
 	Fault     Kind = "fault"     // the fault Value starts on Process
 	Mishap    Kind = "mishap"    // the client fault Value hit Process or one of its requests
@@ -79,7 +80,7 @@ const (
 var kinds = []Kind{
 	Send, Ack, Fail, Include, End, Ended, Unsure, Grant, Poll, Read, Loss, Watermark, Commit, Committed, Position,
 	Own, Disown, Take, Pipeline, Left, Log, View, Round, Tolerate, Complete, Kill, Fault, Mishap, Zombie, Healed, bump,
-	Restart, Resumed, RestartFailed, Unread, Sharing, Acknowledge, Acknowledged, Disconnect, DeadLetter,
+	Restart, Resumed, RestartFailed, Unread, Sharing, Acknowledge, Acknowledged, Disconnect, DeadLetter, Minimums,
 }
 
 // The values of a Mishap event.
@@ -138,6 +139,8 @@ type Event struct {
 	Each          time.Duration `json:"each,omitempty"`
 	Request       string        `json:"request,omitempty"` // for a late copy: the API name; Since is when the original was sent
 	Error         string        `json:"error,omitempty"`
+
+	Floors *Floors `json:"minimums,omitempty"`
 }
 
 // A partition identifies one partition of a topic.
@@ -187,6 +190,16 @@ func (h History) only(positions []int) iter.Seq2[int, *Event] {
 			}
 		}
 	}
+}
+
+// Floors returns those of the last Minimums event. A history without that event has none.
+func (h History) Floors() (f Floors) {
+	for _, e := range h.each(Minimums) {
+		if e.Floors != nil {
+			f = *e.Floors
+		}
+	}
+	return f
 }
 
 // Write writes the history to w, one line of JSON for each event.

@@ -3,8 +3,10 @@
 package e2e
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/admin"
@@ -39,7 +41,13 @@ func TestTwoReplicasAndLostMajoritiesAreReported(t *testing.T) {
 	untilLed(t, p, &status, needs("pairs", "broker 3"), "cluster", "status")
 	checkMentions(t, p.Bootstrap, "cluster status", "; start or reconnect broker 3\n", true)
 	checkMentions(t, p.Bootstrap, "cluster kill 2", "2", true) // the last broker lists the others again
-	untilLed(t, p, &status, needs("safe", "1 of the brokers 2 and 3"), "cluster", "status")
+	_, out, errOut := execute(t, "", "cluster", "status", "-o", "json", "-b", p.Bootstrap)
+	for began := time.Now(); json.Unmarshal([]byte(out), &status) != nil || !needs("safe", "1 of the brokers 2 and 3")(); {
+		if time.Since(began) > hangs {
+			t.Fatalf("the status is %s%s", out, errOut)
+		}
+		_, out, errOut = execute(t, "", "cluster", "status", "-o", "json", "-b", p.Bootstrap)
+	}
 }
 
 // The brokers of brokertest stand in for Kafka's, because they list no pages either.

@@ -55,7 +55,9 @@ type ClusterStatus struct {
 	Brokers    []clusterBroker `json:"brokers"`
 	Partitions int             `json:"partitions"`
 	// Quorum is the reason why the state of the metadata quorum is unknown. It is empty if the state is known.
-	Quorum          string   `json:"quorum_error,omitempty"`
+	Quorum string `json:"quorum_error,omitempty"`
+	// NoMajority is the reason why the metadata has no majority of its voters. It is empty if it has one.
+	NoMajority      string   `json:"metadata_without_majority,omitempty"`
 	Leaderless      []string `json:"without_leader"`
 	UnderReplicated []string `json:"under_replicated"`
 	// Silent lists the brokers that did not respond to this command, or returned an error. Their replicas count as not in sync.
@@ -108,14 +110,14 @@ func statusOf(meta kadm.Metadata) (ClusterStatus, error) {
 }
 
 // addFenced merges the brokers of a DescribeCluster response into s: it marks the fenced ones, and adds those that the
-// metadata did not list.
+// metadata did not list. These were fenced then, so no request of status has confirmed that they run.
 func (s *ClusterStatus) addFenced(brokers []kmsg.DescribeClusterResponseBroker) {
 	for _, b := range brokers {
 		if at := slices.IndexFunc(s.Brokers, func(have clusterBroker) bool { return have.ID == b.NodeID }); at >= 0 {
 			s.Brokers[at].Fenced = b.IsFenced
 			continue
 		}
-		one := clusterBroker{ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Replicas: s.replicas[b.NodeID], Fenced: b.IsFenced}
+		one := clusterBroker{ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port), Replicas: s.replicas[b.NodeID], Fenced: true}
 		if b.Rack != nil {
 			one.Rack = *b.Rack
 		}
@@ -152,16 +154,25 @@ func (s *ClusterStatus) addQuorum(state kmsg.DescribeQuorumResponseTopicPartitio
 // status tries another broker, because a paused broker still accepts connections.
 const statusRequests = 10
 
+// electionShare is the part of --timeout for which status waits for a leader of the metadata.
+const electionShare = 3
+
 func clusterStatusCommand(a *cli.App) *cobra.Command {
 	show := func(ctx context.Context, client *kgo.Client, _ []string) error {
-		status, err := fetchStatus(ctx, client)
+		status, err := fetchStatus(ctx, client, a.Client.Timeout/electionShare)
 		if err != nil {
 			return err
 		}
-		return printStatus(a, status)
+		if err := printStatus(a, status); err != nil || status.NoMajority == "" {
+			return err
+		}
+		return cli.Failed(cli.ExitFailed, "the metadata has no majority: %s", status.NoMajority)
 	}
 	return &cobra.Command{
 		Use: "status", Short: "Show brokers, and partitions without leader or replicas",
+		Long: `Show the brokers, and the partitions without a leader or with replicas that are behind.
+
+Exit code 1: the metadata has no majority of its voters, so the cluster cannot change it.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.ReadWithClient(show, kgo.RequestTimeoutOverhead(max(a.Client.Timeout/statusRequests, time.Second)))(cmd, args)
 		},
@@ -170,7 +181,8 @@ func clusterStatusCommand(a *cli.App) *cobra.Command {
 
 // fetchStatus requests the metadata, the quorum state and the fenced brokers, and returns the status that cluster
 // status prints. It omits what the brokers do not report, such as the quorum of Kafka with ZooKeeper.
-func fetchStatus(ctx context.Context, client *kgo.Client) (ClusterStatus, error) {
+// It waits up to election for a leader of the metadata.
+func fetchStatus(ctx context.Context, client *kgo.Client, election time.Duration) (ClusterStatus, error) {
 	meta, err := kadm.NewClient(client).Metadata(ctx)
 	if err != nil {
 		return ClusterStatus{}, err
@@ -183,7 +195,7 @@ func fetchStatus(ctx context.Context, client *kgo.Client) (ClusterStatus, error)
 	}
 	status.Silent = silent
 	status.addMajorities(ctx, client, meta, inSync)
-	quorum, unknown := describeQuorum(ctx, client)
+	quorum, unknown := status.awaitQuorum(ctx, client, election)
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers, req.EndpointType = true, 1
 	if resp, err := req.RequestWith(ctx, client); err == nil && resp.ErrorCode == 0 {
@@ -193,11 +205,18 @@ func fetchStatus(ctx context.Context, client *kgo.Client) (ClusterStatus, error)
 	}
 	if unknown != nil {
 		status.Quorum = unknown.Error()
-	} else {
-		status.addQuorum(quorum.Topics[0].Partitions[0])
+		if isWithoutLeader(unknown) {
+			status.NoMajority = "no broker reaches a leader of it; start or reconnect the other brokers"
+		}
+		return status, nil
 	}
+	status.addQuorum(quorum)
+	status.checkVoters(quorum)
 	return status, nil
 }
+
+// silentState is the STATE of a broker that is not fenced, but did not respond to this command.
+const silentState = "no response"
 
 func printStatus(a *cli.App, s ClusterStatus) error {
 	var rows [][]string
@@ -208,8 +227,10 @@ func printStatus(a *cli.App, s ClusterStatus) error {
 		}
 		if b.Fenced {
 			state = "fenced"
+		} else if slices.Contains(s.Silent, b.ID) {
+			state = silentState
 		}
-		if b.Quorum == "" || b.Lag < 0 {
+		if b.Quorum == "" || b.Lag < 0 || state == silentState {
 			lag = "?"
 		}
 		rows = append(rows, cli.Cells(b.ID, b.Address, b.Leaders, b.Replicas, role, lag, state))

@@ -44,9 +44,9 @@ transactional clients. Meanwhile the brokers are killed, paused, slowed down and
 partitioned from each other. At the end, everything that the clients were told is
 compared with the logs, and the replicas of each partition with each other.
 
-Exit codes: 0: no guarantee was broken. 1: one was; the directory with the brokers' data,
-their logs and the history is kept. 4: not proven, because too little happened, or
-because a check was given up; in that case the directory is kept.`,
+Exit codes: 0: no guarantee was broken. 1: one was, or the brokers failed; the directory
+with their data, their logs and the history is kept. 4: not proven, because too little
+happened, the brokers did not start, or a check was given up; the last two keep the directory.`,
 		Example: "  oncelog verify chaos\n  oncelog verify chaos --duration 10m --seed 7\n  oncelog verify chaos --fault kill-leader --fault isolate-leader\n  oncelog verify chaos --moves --duration 3m\n  oncelog verify chaos --groups --duration 3m --every 10s" +
 			"\n  oncelog verify chaos --shares --duration 3m --every 10s",
 		RunE: func(cmd *cobra.Command, _ []string) error { return chaos(cmd.Context(), a, &f) },
@@ -133,17 +133,22 @@ func chaos(ctx context.Context, a *cli.App, f *chaosFlags) error {
 	fmt.Fprintf(a.Err, "seed %d, directory %s\n", f.seed, f.dir)
 	recorder := verify.NewRecorder()
 	rounds, skipped, err := chaosRun(ctx, a, f, recorder)
-	history := recorder.History()
-	if err != nil {
-		return cli.Failed(cli.ExitFailed, "%w\nthe brokers' directories, their logs and the history are in %s",
-			errors.Join(err, saveHistory(f.dir, history)), f.dir)
+	code := cli.ExitFailed // a broker has died or is stuck
+	if len(recorder.History()) == 0 {
+		code = cli.ExitIncomplete // the run did not start
 	}
-	verdict := verify.Judge(history, f.floors(rounds, skipped))
-	replicas, err := CompareReplicas(ctx, f.dir)
-	if err != nil {
-		return cli.Failed(cli.ExitFailed, "compare the replicas: %w\nthe brokers' directories, their logs and the history are in %s",
-			errors.Join(err, saveHistory(f.dir, history)), f.dir)
+	history := finishHistory(recorder, f.floors(rounds, skipped), err)
+	var replicas replicaReport
+	if err == nil {
+		if replicas, err = CompareReplicas(ctx, f.dir); err != nil {
+			err = fmt.Errorf("compare the replicas: %w", err)
+		}
 	}
+	if err != nil {
+		return chaosError(ctx, code, fmt.Errorf("%w\nthe brokers' directories, their logs and the history are in %s",
+			errors.Join(err, saveHistory(f.dir, history)), f.dir))
+	}
+	verdict := verify.Judge(history, history.Floors())
 	for _, d := range replicas.Differences {
 		verdict.Anomalies = append(verdict.Anomalies, verify.Anomaly{Name: "replicas-differ", Detail: d, Event: len(history)})
 	}
@@ -159,12 +164,21 @@ func chaos(ctx context.Context, a *cli.App, f *chaosFlags) error {
 	} else {
 		err = dir.clean()
 	}
-	return errors.Join(err, reportVerdict(a, verdict, func(r *VerdictReport) {
+	return unlessBroken(ctx, errors.Join(err, reportVerdict(a, verdict, func(r *VerdictReport) {
 		r.Seed, r.Skipped, r.Replicas = f.seed, skipped, &replicas
 		if keep {
 			r.Folder = f.dir
 		}
-	}))
+	})))
+}
+
+// chaosError returns the error of a run with its own brokers with the given exit code, unless the
+// user has interrupted the run.
+func chaosError(ctx context.Context, code int, err error) error {
+	if ctx.Err() != nil {
+		code = cli.ExitInterrupted
+	}
+	return cli.Failed(code, "%w", err)
 }
 
 // chaosRun starts the brokers, and runs the load and the faults while recorder collects the history; it does not judge

@@ -90,10 +90,10 @@ that newly differs fails the run.
 
 The report of --json has this schema: ` + manual.URL + `conformance-report.schema.json
 
-Exit codes: 0: every case passed or was skipped. 1: the broker died, or a case failed, or
-passed although it was listed as failing. 2: the command line is wrong. 3: no broker
-responded. 4: a case did not run, as after a failed --restart, or a case was skipped and
-you passed --strict-skip. 130: you interrupted the run.`,
+Exit codes: 0: no case failed, and at least one was checked. 1: the broker died, or a case
+failed, or passed although it was listed as failing. 2: the command line is wrong. 3: no
+broker responded. 4: a case did not run, as after a failed --restart; all cases were skipped;
+or one was and you passed --strict-skip. 130: you interrupted the run.`,
 		Example: `  oncelog conformance run -b localhost:9092 idempotence txn/fencing
   oncelog conformance run --destructive --start 'my-broker --port 9092'
   oncelog conformance run crash --restart 'docker restart -s KILL broker'
@@ -251,7 +251,7 @@ func terminal(a *cli.App) io.Writer {
 }
 
 // reportError returns the exit error for a report: cli.ExitFailed if the report is not OK, cli.ExitIncomplete if cases did not
-// run or, with strictSkip, were skipped, and nil otherwise. The error gives only the reason for the exit code, because
+// run, all were skipped or, with strictSkip, one was, and nil otherwise. The error gives only the reason for the exit code, because
 // the report already ends with its summary.
 func reportError(r conformance.Report, strictSkip bool) error {
 	switch {
@@ -263,6 +263,8 @@ func reportError(r conformance.Report, strictSkip bool) error {
 		return cli.Failed(cli.ExitIncomplete, "the run ended before all cases had a result (%d not run)", r.NotRun())
 	case strictSkip && r.Count(conformance.Skip) > 0:
 		return cli.Failed(cli.ExitIncomplete, "--strict-skip does not allow the cases marked SKIP")
+	case r.Count(conformance.Skip) == len(r.Results):
+		return cli.Failed(cli.ExitIncomplete, "nothing was checked; select a case that is not skipped")
 	}
 	return nil
 }

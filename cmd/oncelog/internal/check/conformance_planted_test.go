@@ -254,7 +254,7 @@ func TestPlantedEpochOverflow(t *testing.T) {
 }
 
 func TestRunOfSkippedCasesChecksNothing(t *testing.T) {
-	wantText(t, plantedBug{}.run(t, cli.ExitOK, "", "acl").Summary(), "nothing was checked; --strict-skip")
+	wantText(t, plantedBug{}.run(t, cli.ExitIncomplete, "", "acl").Summary(), "nothing was checked")
 }
 
 func TestExpectFileInEachEncoding(t *testing.T) {

@@ -173,7 +173,7 @@ func TestShouldExcusesARefusedBatch(t *testing.T) {
 func TestLossOfAllDataIsWorseThanAnEarlierResult(t *testing.T) {
 	ids := []string{"crash/txn/4", "crash/offset/1"}
 	empty := disruptedRun{restart: crashing((*brokertest.Cluster).Wipe)}
-	skipped := empty.wantExit(t, cli.ExitOK, ids...)
+	skipped := empty.wantExit(t, cli.ExitIncomplete, ids...)
 	for _, bug := range sweep.Slice(0, []plantedBug{{}, refusesCommits}) {
 		earlier := disruptedRun{restart: crashing(), bug: bug}.wantExit(t, cli.ExitOK, ids...)
 		wantDiffExit(t, cli.ExitFailed, earlier, skipped)
@@ -184,7 +184,7 @@ func TestLossOfAllDataIsWorseThanAnEarlierResult(t *testing.T) {
 		wantDiffExit(t, cli.ExitOK, failed, skipped)
 	}
 	empty.baseline = &skipped
-	empty.wantExit(t, cli.ExitOK, ids...)
+	empty.wantExit(t, cli.ExitIncomplete, ids...)
 }
 
 func TestSkipForALateCrashIsNotWorse(t *testing.T) {
@@ -193,7 +193,7 @@ func TestSkipForALateCrashIsNotWorse(t *testing.T) {
 		time.Sleep(11 * time.Second) // in virtual time
 		return crashing()(ctx, c)
 	}}
-	skipped := late.wantExit(t, cli.ExitOK, "crash/timeout")
+	skipped := late.wantExit(t, cli.ExitIncomplete, "crash/timeout")
 	wantText(t, skipped.Summary(), "1 skipped")
 	wantDiffExit(t, cli.ExitOK, passed, skipped)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,7 +48,8 @@ func conformanceDiff(a *cli.App) *cobra.Command {
 brokers, or of one broker before and after a change.
 
 Exit code 1: the second broker breaks a rule that the first one keeps,
-has wrong records in a case that was only noted, or lost all data in the crash.`,
+has wrong records in a case that was only noted, or lost all data in the crash.
+Exit code 4: no case was checked in both reports.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			var both [2]conformance.Report
 			for i := range both {
@@ -56,11 +58,28 @@ has wrong records in a case that was only noted, or lost all data in the crash.`
 					return cli.Usage("%w", err)
 				}
 			}
-			return diff(a, report.Diff(both[0], both[1]), markdown)
+			if err := diff(a, report.Diff(both[0], both[1]), markdown); err != nil {
+				return err
+			}
+			after := checkedCases(both[1])
+			if !slices.ContainsFunc(checkedCases(both[0]), func(id string) bool { return slices.Contains(after, id) }) {
+				return cli.Failed(cli.ExitIncomplete, "nothing was compared, because no case was checked in both reports")
+			}
+			return nil
 		},
 	}
 	cmd.Flags().BoolVar(&markdown, "markdown", false, "print a Markdown table")
 	return cmd
+}
+
+// checkedCases returns the ids of the cases that have run in r.
+func checkedCases(r conformance.Report) (ids []string) {
+	for _, one := range r.Results {
+		if one.Verdict != conformance.Skip && one.Verdict != conformance.Planned {
+			ids = append(ids, one.ID)
+		}
+	}
+	return ids
 }
 
 func diff(a *cli.App, changes []report.Change, markdown bool) error {

@@ -1,6 +1,8 @@
 package check
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -32,9 +34,9 @@ did or was told. verify run writes one with --history; clients in any language c
 write one, too. The manual has the format: ` + manual.URL + `reference/verify.md
 
 Exit codes: 0: no guarantee was broken. 1: one was. 2: the file is not a history. 4: not
-proven, because the history has no round event, because a check was given up, or because
-its restarts failed.`,
-		RunE: func(_ *cobra.Command, args []string) error {
+proven, because the history has no round event or misses the minimums of its run, because a
+check was given up, or because its restarts failed.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := os.Open(args[0])
 			if err != nil {
 				return cli.Usage("history: %w", err)
@@ -46,10 +48,10 @@ its restarts failed.`,
 			}
 			if view != "" {
 				if err := writeView(view, history, progress(a)); err != nil {
-					return err
+					return unlessBroken(cmd.Context(), err)
 				}
 			}
-			return reportVerdict(a, verify.Judge(history, verify.Floors{}), nil)
+			return reportVerdict(a, verify.Judge(history, history.Floors()), nil)
 		},
 	}
 	cmd.Flags().StringVar(&view, "view", "", "also draw one committed offset, as an HTML page in this file")
@@ -120,13 +122,35 @@ func reportVerdict(a *cli.App, v verify.Verdict, more func(*VerdictReport)) erro
 	}
 	switch {
 	case r.Verdict == verify.Failed:
-		return cli.Failed(cli.ExitFailed, "a guarantee was broken; anomalies: %d", len(v.Anomalies))
+		return cli.Failed(cli.ExitFailed, "%w; anomalies: %d", errBroken, len(v.Anomalies))
 	case r.Verdict == verify.Inconclusive && len(v.NotJudged) > 0:
 		return cli.Failed(cli.ExitIncomplete, "inconclusive: %s", strings.Join(r.Missed, "; "))
 	case r.Verdict == verify.Inconclusive:
 		return cli.Failed(cli.ExitIncomplete, "the run did too little to prove anything: %s", strings.Join(r.Missed, "; "))
 	}
 	return nil
+}
+
+// errBroken is the verdict that exit code 1 stands for.
+var errBroken = errors.New("a guarantee was broken")
+
+// unlessBroken returns err with the exit code cli.ExitIncomplete if it would cause cli.ExitFailed
+// although no guarantee was broken.
+func unlessBroken(ctx context.Context, err error) error {
+	if err != nil && cli.ExitCode(ctx, err) == cli.ExitFailed && !errors.Is(err, errBroken) {
+		return cli.Failed(cli.ExitIncomplete, "%w", err)
+	}
+	return err
+}
+
+// finishHistory returns the history of a run that has ended with err. It adds what verify check needs
+// for the same verdict: the minimums of the run, and whether the final logs are missing.
+func finishHistory(recorder *verify.Recorder, floors verify.Floors, err error) verify.History {
+	if errors.Is(err, verify.ErrLogsNotRead) {
+		recorder.Add(verify.Event{Kind: verify.Unread})
+	}
+	recorder.Add(verify.Event{Kind: verify.Minimums, Floors: &floors})
+	return recorder.History()
 }
 
 // describeTxnVersion returns a clause, starting with a comma, that explains how a level of transaction.version treats

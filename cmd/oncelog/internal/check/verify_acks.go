@@ -21,8 +21,10 @@ they elect another one; then a leader is killed while its followers are behind. 
 end, all acknowledged records are read back, and the lost ones are counted.
 
 Exit codes: 0: acks=1 lost records and acks=all lost none. 1: acks=all lost records.
-4: acks=1 lost nothing, so the run showed no difference.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return compareAcks(cmd.Context(), a) },
+4: acks=1 lost nothing, so the run showed no difference, or an error ended the run.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return unlessBroken(cmd.Context(), compareAcks(cmd.Context(), a))
+		},
 	}
 }
 
@@ -38,7 +40,7 @@ func compareAcks(ctx context.Context, a *cli.App) (err error) {
 		return err
 	})
 	if err != nil {
-		return cli.Failed(cli.ExitFailed, "%w", err)
+		return chaosError(ctx, cli.ExitIncomplete, err)
 	}
 	var rows [][]string
 	for _, r := range results {
@@ -54,7 +56,8 @@ func compareAcks(ctx context.Context, a *cli.App) (err error) {
 func judgeAcks(results []nemesis.AcksResult) error {
 	for _, r := range results {
 		if r.Acks == "all" && r.Lost > 0 {
-			return cli.Failed(cli.ExitFailed, "%s: %d records were lost although acks=all acknowledged them: %v", r.Fault, r.Lost, r.Gone)
+			return cli.Failed(cli.ExitFailed, "%w: %s: %d records were lost although acks=all acknowledged them: %v",
+				errBroken, r.Fault, r.Lost, r.Gone)
 		}
 	}
 	for _, r := range results {

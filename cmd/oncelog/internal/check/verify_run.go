@@ -66,15 +66,15 @@ The manual has the anomalies, the reason why lso-above-hw is tolerated, and the 
 the history: ` + manual.URL + `reference/verify.md
 
 Exit codes: 0: no guarantee was broken. 1: one was; the history is kept. 2: the command
-line is wrong. 3: no broker responded. 4: not proven, because too little happened, or
-because a check was given up or --restart failed; in these two cases the history is kept.`,
+line is wrong. 3: no broker responded. 4: not proven, because too little happened, an error
+ended the run, a check was given up or --restart failed; the last two keep the history.`,
 		Example: `  oncelog verify run -b localhost:9092 --duration 60s
   oncelog verify run --restart 'docker restart -s KILL broker'
   oncelog verify run --workload bank,fence --late 0.3 --history h.jsonl
   oncelog verify check h.jsonl --view offsets.html`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.lateGiven = cmd.Flags().Changed("late")
-			return verifyBroker(cmd.Context(), a, &f)
+			return unlessBroken(cmd.Context(), verifyBroker(cmd.Context(), a, &f))
 		},
 	}
 	flags := cmd.Flags()
@@ -173,9 +173,12 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
 	if err := f.checkSupport(ctx, logf); err != nil {
 		return err
 	}
+	if err := f.checkUnused(ctx); err != nil {
+		return err
+	}
 	recorder := verify.NewRecorder()
 	rounds, err := f.run(ctx, recorder, level, logf)
-	history := recorder.History()
+	history := finishHistory(recorder, f.floors(level, rounds), err)
 	if rounds == 0 {
 		return err // the run did not start
 	}
@@ -188,7 +191,7 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
 	if errors.Is(err, verify.ErrLogsNotRead) && f.restart == nil {
 		return f.notJudged(history)
 	}
-	verdict := verify.Judge(history, f.floors(level, rounds))
+	verdict := verify.Judge(history, history.Floors())
 	if f.history != "" || (err == nil || f.restart != nil) && len(verdict.Anomalies)+len(verdict.NotJudged) > 0 {
 		err = errors.Join(err, f.write(history))
 	}
@@ -200,6 +203,9 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
 		r.Note = f.lateNote(level)
 	}))
 }
+
+// name returns the prefix of the run's topics, groups and transactional ids.
+func (f *runFlags) name() string { return fmt.Sprintf("oncelog-verify-%x", f.seed) }
 
 // floors returns the minimum activity of a run against brokers with the given transaction.version.
 func (f *runFlags) floors(level int16, rounds int) verify.Floors {
@@ -255,7 +261,7 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, level int
 	recorder.Add(verify.Event{Kind: verify.Round})
 	load, err := verify.Start(ctx, recorder, verify.Options{
 		Brokers: f.brokers, TransactionTimeout: 2 * time.Second, Settle: f.settle, Seed: f.seed, TV1: level < 2, LateTV1: f.lateGiven,
-		Name: fmt.Sprintf("oncelog-verify-%x", f.seed), Workloads: f.workloads, Mishaps: f.Mishaps, Dial: (&net.Dialer{Timeout: dialTime}).DialContext,
+		Name: f.name(), Workloads: f.workloads, Mishaps: f.Mishaps, Dial: (&net.Dialer{Timeout: dialTime}).DialContext,
 	})
 	if err != nil {
 		return 0, err
@@ -270,9 +276,6 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, level int
 	load.Calm()
 	logf("the clients leave, and all is read; if a broker is stuck, this can take minutes")
 	err = load.Finish(ctx)
-	if f.restart != nil && errors.Is(err, verify.ErrLogsNotRead) {
-		recorder.Add(verify.Event{Kind: verify.Unread})
-	}
 	if !f.keep {
 		err = errors.Join(err, load.Remove(context.WithoutCancel(ctx)))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,6 +51,26 @@ func (f *runFlags) checkSupport(ctx context.Context, logf func(string, ...any)) 
 	case !offers(kmsg.DeleteGroups) && slices.ContainsFunc(f.workloads, usesGroup):
 		f.keep = true
 		logf("the broker does not offer DeleteGroups, so the topics and groups of the run are kept")
+	}
+	return nil
+}
+
+// checkUnused returns an error if another run with the same seed has left its topics. This run would
+// take their records for anomalies, and then delete them.
+func (f *runFlags) checkUnused(ctx context.Context) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(f.brokers...), kgo.ClientID(checkers.Verify), kgo.RetryTimeout(dialTime))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	topics, err := kadm.NewClient(client).ListTopics(ctx)
+	if err != nil {
+		return fmt.Errorf("list the topics: %w", err)
+	}
+	left := slices.DeleteFunc(topics.Names(), func(name string) bool { return !strings.HasPrefix(name, f.name()+"-") })
+	if len(left) > 0 {
+		return cli.Usage("the broker has the topics of another run with this seed; choose another --seed, or delete %s",
+			strings.Join(left, " "))
 	}
 	return nil
 }

@@ -27,9 +27,12 @@ func compareDirs(ctx context.Context, a *cli.App, dirs []string) error {
 	if len(dirs) < 2 {
 		return cli.Usage("--compare needs at least two directories, one for each replica")
 	}
-	partitions, different, entries := 0, 0, 0
+	partitions, replicated, different, entries := 0, 0, 0, 0
 	err := CompareAll(ctx, dirs, func(c Comparison) error {
 		partitions++
+		if len(c.Positions) > 1 {
+			replicated++
+		}
 		entries += c.Entries + c.Records
 		if len(c.Differences) > 0 {
 			different++
@@ -41,6 +44,9 @@ func compareDirs(ctx context.Context, a *cli.App, dirs []string) error {
 	}
 	if different > 0 {
 		return cli.Failed(cli.ExitFailed, "%d of %d partitions differ between their replicas", different, partitions)
+	}
+	if replicated == 0 {
+		return cli.Failed(cli.ExitIncomplete, "nothing was compared, because no partition is in two of the directories")
 	}
 	if a.Format != "json" {
 		_, err = fmt.Fprintf(a.Out, "%d partitions, %d entries and records compared: no difference\n", partitions, entries)
