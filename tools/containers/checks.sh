@@ -107,7 +107,7 @@ cluster() {
 ok "Compose: the example with a client" client
 compose -p "$name" -f examples/compose/compose.yaml down -v >/dev/null 2>&1
 
-# Files for the images of others keep their records through down and up, or the log names the line to change.
+# Files for the images of others keep their records through down and up.
 service() { compose -p "$name" -f "$scratch/volume.yaml" "$@"; }
 healthy() {
   service up -d || return 1
@@ -123,12 +123,11 @@ keeps_records() { # MOUNT [VARIABLE]
   restarted "$@" && test "$(service exec -T kafka oncelog consume jobs --exit-at-end --format '%v\n')" = job-1 &&
     ! service logs | grep 'is not used'
 }
-names_line() { restarted "$1" && service logs | grep "change $1 to /var/lib/kafka/data"; } # MOUNT
 ok "Compose: Confluent's volume keeps the records through down and up" keeps_records /var/lib/kafka/data
 ok "Compose: so does Bitnami's" keeps_records /bitnami/kafka
 ok "Compose: also with its variable for the directory" keeps_records /bitnami KAFKA_CFG_LOG_DIRS=/bitnami/kafka/data
 ok "Compose: so does Apache's, with its variable" keeps_records /tmp/kraft-combined-logs KAFKA_LOG_DIRS=/tmp/kraft-combined-logs
-ok "Compose: without that variable, the log names the line to change" names_line /tmp/kraft-combined-logs
+ok "Compose: and without that variable" keeps_records /tmp/kraft-combined-logs
 service down -v >/dev/null 2>&1
 
 # The examples of "Networks" in docs/guides/containers.md.

@@ -67,8 +67,8 @@ root() { # ARCH: writes root.tar
   local arch=$1 from root=$scratch/$1/root tar=$scratch/$1/root.tar
   from=$(packages "$arch")
   mkdir -p "$root"/{bin,tmp,home/appuser,mnt/shared/config,usr/local/bin,usr/share/doc/oncelog,var/lib/kafka/data}
-  # A new volume gets the owner of its mount point, so the data directories of Bitnami's and Apache's images must exist.
-  mkdir -p "$root"/{bitnami/kafka/data,tmp/kafka-logs,tmp/kraft-combined-logs}
+  # A new volume gets the owner of its mount point, so the data directories of other images must exist.
+  mkdir -p "$root"/{bitnami/kafka/data,kafka/data,tmp/kafka-logs,tmp/kraft-combined-logs}
   cp -a tools/image/root/. "$root"
   cp "$from/bin/bash-static" "$root/bin/bash"
   cp "$from/bin/busybox" "$root/bin/busybox"
@@ -96,7 +96,7 @@ root() { # ARCH: writes root.tar
   fi
   local as=(--sort=name --mtime="$created" --numeric-owner --group=0 -C "$root")
   # Scripts of Testcontainers change files in the folders of Confluent's and Apache's scripts, as the user of the image.
-  local own=(etc/confluent/docker home/appuser opt/kafka var/lib/kafka bitnami tmp/kafka-logs tmp/kraft-combined-logs)
+  local own=(etc/confluent/docker home/appuser opt/kafka var/lib/kafka bitnami kafka tmp/kafka-logs tmp/kraft-combined-logs)
   chmod -R go-w "$root"; chmod -R g+w "${own[@]/#/$root/}"; chmod 1777 "$root/tmp"
   tar -cf "$tar" "${as[@]}" --owner=0 "${own[@]/#/--exclude=./}" .
   tar -rf "$tar" "${as[@]}" --owner=1000 "${own[@]}"
