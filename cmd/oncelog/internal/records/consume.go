@@ -59,7 +59,7 @@ any outage of its brokers, unless you pass --timeout.
 -o json prints JSON objects, as --json does.
 
 --format: %t topic, %p partition, %o offset, %T timestamp in ms, %k key,
-%v or %s value, %h headers, \n and \t.
+%v or %s value, %h headers, \n and \t. Without --format, a null value is shown as [tombstone].
 
 Keys and values that were written with a schema are shown as JSON. --json has them in
 key_json and value_json. If one cannot be decoded, its bytes are shown, and stderr says why,

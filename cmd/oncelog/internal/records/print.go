@@ -17,6 +17,7 @@ import (
 // A recordPrinter prints records for consume and find.
 type recordPrinter struct {
 	format   string
+	flag     *pflag.Flag // --format
 	json     bool
 	registry cli.RegistryFlags
 	schemas  *deserializer
@@ -25,6 +26,7 @@ type recordPrinter struct {
 
 func (p *recordPrinter) on(flags *pflag.FlagSet, format string) {
 	flags.StringVarP(&p.format, "format", "f", format, "how a record is printed")
+	p.flag = flags.Lookup("format")
 	flags.BoolVarP(&p.json, "json", "J", false, "print each record as a JSON object")
 	p.registry.On(flags)
 }
@@ -72,6 +74,9 @@ func (p *recordPrinter) appendVerb(line []byte, verb string, record *kgo.Record,
 	case "%k":
 		return append(line, p.text(record, "key", record.Key)...), true
 	case "%v", "%s": // %s is kcat's name
+		if record.Value == nil && !p.flag.Changed {
+			return append(line, "[tombstone]"...), true
+		}
 		return append(line, p.text(record, "value", record.Value)...), true
 	case "%h":
 		headers := make([]string, len(record.Headers))
