@@ -71,7 +71,8 @@ func deleteAndReset(u *user) {
 // delete it.
 func startBesideHeldFile(u *user) {
 	left := filepath.Join(u.temp, "oncelog-dev-1")
-	if err := errors.Join(os.Mkdir(left, 0o700), os.WriteFile(filepath.Join(left, ".lock"), nil, 0o600)); err != nil {
+	touch := func(name string) error { return os.WriteFile(filepath.Join(left, name), nil, 0o600) }
+	if err := errors.Join(os.Mkdir(left, 0o700), touch(".lock"), touch(".dev.lock")); err != nil {
 		u.Fatal(err)
 	}
 	held, err := os.Create(filepath.Join(left, "held"))

@@ -269,15 +269,11 @@ func topicTrim(a *cli.App) *cobra.Command {
 	trim := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("before") {
-			question := fmt.Sprintf("Without --before, this deletes all records of %s-%d. Delete them?", args[0], partition)
-			if err := a.Confirm(cmd.Context(), question); err != nil {
-				return err
-			}
+			return cli.Usage("--before is missing; write --before OFFSET, or --before -1 to delete all records of %s-%d", args[0], partition)
 		}
 		return trim(cmd, args)
 	}
 	cmd.Flags().Int32VarP(&partition, "partition", "p", 0, "the partition")
-	cmd.Flags().Int64Var(&before, "before", -1,
-		"the new log start offset; -1 for the high watermark. On a terminal, the command asks if it is missing")
+	cmd.Flags().Int64Var(&before, "before", 0, "the new log start offset; -1 for the high watermark (required)")
 	return cmd
 }

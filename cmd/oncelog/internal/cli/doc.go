@@ -5,7 +5,6 @@
 //	app.go               the state of one command line
 //	output.go            tables and JSON
 //	terminal.go          escapes what a terminal would interpret; with terminal_windows.go and terminal_other.go
-//	confirm.go           asks before data is deleted
 //	exit.go              exit codes, and how an error is reported
 //	access_hint.go       advice for errors of TLS and logins
 //	advertised.go        advice for an advertised address that does not respond

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	caFile = "ca.pem"
+	// CAFile is the name of the certificate that clients must trust.
+	CAFile = "ca.pem"
 	// ClientFile is the name of the properties file for Java clients.
 	ClientFile  = "client.properties"
 	plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule"
@@ -22,7 +23,7 @@ func (s *Setup) CA() string {
 	if !s.TLS {
 		return ""
 	}
-	return filepath.Join(s.dir, caFile)
+	return filepath.Join(s.dir, CAFile)
 }
 
 // File returns the path of the client properties file, for --command-config.

@@ -99,6 +99,9 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 	}
 	if page := s.pageURL(); page != "" {
 		fmt.Fprintf(out, "  Console    %s\n", page)
+		if s.hidden {
+			fmt.Fprintf(out, "  Token      %s\n", hiddenToken)
+		}
 	}
 	if s.registry != "" {
 		fmt.Fprintf(out, "  Schemas    %s\n", s.registry)

@@ -41,7 +41,8 @@ of any Kafka-compatible cluster. The console only reads, and sends requests only
 is open in a browser. oncelog dev already serves the console, with more detail.
 
 The console needs a token if other machines can reach it, if it has a login or a certificate,
-or if the cluster has permissions. The printed address contains the token.`,
+or if the cluster has permissions. The printed address contains the token; in the last two
+cases, it does so only on a terminal and in JSON.`,
 		Example: "  oncelog console -b localhost:9092\n  oncelog console -b kafka-1:9092 --listen :10092",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runConsole(cmd.Context(), a, &f) },
 	}
@@ -97,7 +98,12 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	stop := serveOn(a, l, page)
 	defer stop()
 	defer page.Close()
-	url := cli.PageAt("http://"+local.Localhost(l.Addr().String()), token)
+	url := "http://" + local.Localhost(l.Addr().String())
+	if hidesToken(a, server.Credentials || server.Restricted) {
+		url += " (its token is " + hiddenToken + ")"
+	} else {
+		url = cli.PageAt(url, token)
+	}
 	if a.Format == "json" {
 		err = a.PrintJSON(map[string]any{"console": url, "pid": os.Getpid()})
 	} else {
@@ -109,12 +115,16 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	return err
 }
 
-// pageURL returns the URL of the console page, including its token, or "" if no page is served.
+// pageURL returns the URL of the console page, including its token unless that is hidden, or "" if no page is served.
 func (s *localBrokers) pageURL() string {
 	if s.console == nil {
 		return ""
 	}
-	return cli.PageAt("http://"+local.Localhost(s.servers[0].listener.Addr().String()), s.token)
+	url := "http://" + local.Localhost(s.servers[0].listener.Addr().String())
+	if s.hidden {
+		return url
+	}
+	return cli.PageAt(url, s.token)
 }
 
 // besidePage returns a handler that routes /metrics, /healthz and /readyz to node, and all other paths to page.

@@ -209,6 +209,9 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 			}
 		}()
 	}
+	if err := f.checkOwnFiles(dir); err != nil {
+		return err
+	}
 	if f.brokers > 1 {
 		held, err := lockDir(dir)
 		if err != nil {

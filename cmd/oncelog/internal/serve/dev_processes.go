@@ -45,7 +45,7 @@ func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 		return err
 	}
 	if !f.headless { // the pages of all brokers have the same token, if they need one
-		f.page.File = filepath.Join(dir, "page.token")
+		f.page.File = filepath.Join(dir, tokenFile)
 		if err := os.WriteFile(f.page.File, []byte(rand.Text()), 0o600); err != nil {
 			return fmt.Errorf("write the token of the consoles: %w", err)
 		}
@@ -120,6 +120,7 @@ func (s *localBrokers) listenForProcesses(f *devFlags, brokers *processes.Broker
 	if f.headless {
 		return nil
 	}
+	s.hidden = hidesToken(s.app, len(f.security.Users) > 0 || hasAuthorizer(properties))
 	if _, err := s.listen(fmt.Sprintf("localhost:%d", f.httpPort), nil, &f.page, besideBrokers(properties, f.security.Own())); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/internal/transient"
 )
 
@@ -38,10 +40,19 @@ func imageDefaults(properties map[string]string, clusterID string) {
 	}
 	setDefault(properties, "listeners", imageListeners(properties["advertised.listeners"]))
 	keepEvents(properties)
-	setDefault(properties, cli.ResetSetting, "true")
+	setDefault(properties, cli.ResetSetting, strconv.FormatBool(!restrictsClients(properties)))
 	if voters := properties["controller.quorum.voters"]; strings.Contains(voters, "@localhost:") || strings.Contains(voters, "@127.0.0.1:") {
 		setDefault(properties, foundingWait, "0") // no broker of another container can connect
 	}
+}
+
+// restrictsClients reports whether the broker has permissions, or a listener that requires a login
+// or a certificate.
+func restrictsClients(properties map[string]string) bool {
+	return hasAuthorizer(properties) || slices.ContainsFunc(clientListeners(properties), func(l listener) bool {
+		protocol, clientAuth := protocolOf(properties, l.name), auth.ForListener(properties, l.name).Get("ssl.client.auth")
+		return strings.HasPrefix(protocol, "SASL") || usesTLS(protocol) && strings.EqualFold(clientAuth, "required")
+	})
 }
 
 // imageClusterID is the default CLUSTER_ID of the image apache/kafka.

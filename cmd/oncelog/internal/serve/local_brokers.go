@@ -43,6 +43,7 @@ type localBrokers struct {
 	servers []*server
 	console *console.Server // the page for all brokers, on each server; nil if there is none
 	token   string          // required by the page; empty if it needs none
+	hidden  bool            // the banner omits the token
 	forget  []func() error  // remove the records by which other commands find the page and the schema registry
 
 	pages pages.List // the pages that the brokers report to commands
@@ -115,6 +116,8 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 	}
 	page := besideBrokers(nodes[0].Properties, access.Client)
 	page.Restricted = page.Restricted || brokers[0].AsksLogin()
+	// The output of the image is a log in any format.
+	s.hidden = hidesToken(s.app, page.Restricted) || f.asImage && page.Restricted && s.app.Format == "json"
 	for _, n := range nodes {
 		if n.HTTP == "" {
 			continue

@@ -31,6 +31,17 @@ func tokenFor(f *cli.TokenFlag, server httpaccess.Server) (string, error) {
 	return cmp.Or(given, rand.Text()), err
 }
 
+// hiddenToken is printed in place of a token that must stay out of logs.
+const hiddenToken = "printed only on a terminal; oncelog's commands find it, and --token-file sets your own"
+
+// hidesToken reports whether a banner must omit the token of a server. That is so if the token
+// replaces a login or permissions, and the banner may end up in a log. JSON is for the program that
+// has started the command.
+func hidesToken(a *cli.App, replacesLogin bool) bool {
+	_, onTerminal := a.Out.(*cli.Terminal)
+	return replacesLogin && !onTerminal && a.Format != "json"
+}
+
 // besideBrokers returns the facts that decide whether an HTTP server beside local brokers needs a token: whether its
 // own client settings have TLS or SASL, and whether the brokers' properties name an authorizer. It does not set the
 // address.

@@ -138,7 +138,9 @@ func runProxy(ctx context.Context, a *cli.App, f *ProxyFlags, control *cli.Contr
 		defer func() { err = errors.Join(err, forget(), c.Close()) }()
 		banner["control"] = c.Address()
 		message += fmt.Sprintf("  Control    %s (oncelog fault, oncelog monitor)\n", c.Address())
-		if access.isNew {
+		if access.isNew && access.hidden {
+			message += fmt.Sprintf("  Token      %s\n", hiddenToken)
+		} else if access.isNew {
 			banner["token"] = access.token
 			message += fmt.Sprintf("  Token      %s (oncelog's commands find it by themselves)\n", access.token)
 		}
@@ -159,9 +161,10 @@ func runProxy(ctx context.Context, a *cli.App, f *ProxyFlags, control *cli.Contr
 
 // A controlAccess holds the access policy of the control port.
 type controlAccess struct {
-	token string
-	isNew bool       // the user does not know the token yet
-	late  *lateGuard // nil if the decision was made at the start
+	token  string
+	isNew  bool       // the user does not know the token yet
+	hidden bool       // the banner omits the token
+	late   *lateGuard // nil if the decision was made at the start
 }
 
 // serve starts the proxy's control server at address. It requires the token, if any: always, or with a lateGuard only
@@ -192,6 +195,7 @@ func accessToControl(
 	if err != nil {
 		return c, err
 	}
+	c.hidden = hidesToken(a, server.Credentials || server.Restricted)
 	server.Credentials = server.Credentials || f.cert != ""
 	if server.Address, err = net.ResolveTCPAddr("tcp", control.Address); err != nil {
 		return c, cli.Usage("--control must be host:port: %w", err)

@@ -101,7 +101,11 @@ func (f *brokerFlags) properties() (map[string]string, error) {
 		if err := strictmode.ApplyVariable(properties); err != nil {
 			return nil, cli.Usage("%w", err)
 		}
-		f.warnings = append(f.warnings, useVolumes(properties, os.DirFS("/"), checkWritable)...)
+		warnings, err := useVolumes(properties, os.DirFS("/"), checkWritable)
+		if err != nil {
+			return nil, err
+		}
+		f.warnings = append(f.warnings, warnings...)
 		imageDefaults(properties, os.Getenv("CLUSTER_ID")) // before KAFKA_OPTS, which can refer to these listeners
 	}
 	return properties, applyJavaOptions(properties, os.Getenv("KAFKA_OPTS"))

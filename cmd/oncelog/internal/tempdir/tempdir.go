@@ -39,16 +39,19 @@ func Create(prefix string) (dir string, remove func() error, err error) {
 // Lock takes the lock of a broker in a directory of Create that has no broker. Close the result before removing dir.
 func Lock(dir string) (io.Closer, error) { return vfs.OS.Lock(filepath.Join(dir, ".lock")) }
 
-// RemoveIfStale removes a temporary directory of this user if no process holds its locks. A directory without a lock
-// file stays, because it may be in the middle of being set up.
+// RemoveIfStale removes a temporary directory of this user if no process holds its locks. A directory
+// without both lock files stays: it is being set up, or is a data directory that the user has named.
 func RemoveIfStale(dir string) error {
 	if !IsPrivateDir(dir) {
 		return nil
 	}
-	if _, err := os.Stat(filepath.Join(dir, ".lock")); errors.Is(err, fs.ErrNotExist) {
-		return nil
+	locks := []string{DevLock, ".lock"}
+	for _, name := range locks {
+		if _, err := os.Stat(filepath.Join(dir, name)); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
 	}
-	for _, name := range []string{DevLock, ".lock"} {
+	for _, name := range locks {
 		held, err := vfs.OS.Lock(filepath.Join(dir, name))
 		if err != nil {
 			return nil // locked by a running dev, or owned by another user

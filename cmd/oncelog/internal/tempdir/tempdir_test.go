@@ -3,6 +3,7 @@ package tempdir
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -24,6 +25,27 @@ func TestRemovalBesideACheckForStaleness(t *testing.T) {
 		other.Wait()
 		if err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+// A user may keep a broker's data under a name like that of a temporary directory.
+func TestOnlyADirectoryOfCreateCanBeStale(t *testing.T) {
+	for locks, stays := range map[string]bool{".lock": true, DevLock: true, ".lock " + DevLock: false} {
+		dir, err := os.MkdirTemp(t.TempDir(), DevPrefix)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name := range strings.FieldsSeq(locks) {
+			if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := RemoveIfStale(dir); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(dir); (err == nil) != stays {
+			t.Errorf("with %s: %v; it must stay: %t", locks, err, stays)
 		}
 	}
 }
