@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -59,6 +60,10 @@ type Config struct {
 	// Listener and Dial open network connections; nil means plain TCP. If they use TLS, the proxy terminates it on that side.
 	Listener func(network, address string) (net.Listener, error)
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
+	// DialAs, if not nil and if TLS verifies the certificates of clients, returns what replaces Dial
+	// for the requests of one client, so that it keeps its principal. client is its certificate, or
+	// nil if it has presented none.
+	DialAs func(client *x509.Certificate) func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // A Node is a broker and the address at which the proxy listens for it.
@@ -229,7 +234,13 @@ func (p *Proxy) serve(c net.Conn, id int32) {
 		p.logger.Warn("connection refused", "peer", c.RemoteAddr().String(), "error", err)
 		return
 	}
-	up, id, err := p.dialBroker(p.ctx, id)
+	client := p.secure(c)
+	dial, err := p.dialerFor(client)
+	if err != nil {
+		p.reportHandshake(client, p.lastConn.Add(1), id)
+		return
+	}
+	up, id, err := p.dialWith(p.ctx, dial, id)
 	if err != nil {
 		level := slog.LevelWarn
 		if len(p.config.Nodes) > 0 { // probably a rule has killed the broker
@@ -241,7 +252,10 @@ func (p *Proxy) serve(c net.Conn, id int32) {
 		}
 		return
 	}
-	p.serveClient(c, up, id)
+	s := newSession(p, client, up, id)
+	s.dial = dial
+	p.runSession(s)
+	p.reportTLSMistake(s)
 }
 
 // Relay applies the fault rules to the rest of a client's connection to the broker node. It forwards the requests of
@@ -309,6 +323,14 @@ func (p *Proxy) untrackConn(c net.Conn) {
 // dialBroker connects to the broker id, and returns the connection and the broker's ID. For -1 it uses the first
 // upstream address that accepts, and returns -1 if it does not know that broker's ID.
 func (p *Proxy) dialBroker(ctx context.Context, id int32) (net.Conn, int32, error) {
+	return p.dialWith(ctx, p.config.Dial, id)
+}
+
+// A dialFunc has the signature of Config.Dial.
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// dialWith is like dialBroker, but connects with dial.
+func (p *Proxy) dialWith(ctx context.Context, dial dialFunc, id int32) (net.Conn, int32, error) {
 	addresses := p.config.Upstream
 	if id >= 0 {
 		p.mu.Lock()
@@ -319,7 +341,7 @@ func (p *Proxy) dialBroker(ctx context.Context, id int32) (net.Conn, int32, erro
 	defer cancel()
 	var errs []error
 	for _, address := range addresses {
-		c, err := p.config.Dial(ctx, "tcp", address)
+		c, err := dial(ctx, "tcp", address)
 		if err == nil {
 			memory.LimitBuffers(c)
 			return c, p.nodeAt(id, address), nil

@@ -36,6 +36,7 @@ type session struct {
 	id               int64
 	node             int32
 	client, upstream *side
+	dial             dialFunc // opens further connections for the client's requests
 	queue            chan *exchange
 	arrived          chan error    // bytes from the broker are available, or its connection has failed
 	next             chan struct{} // they were read
@@ -49,7 +50,7 @@ type session struct {
 
 func newSession(p *Proxy, client, upstream net.Conn, node int32) *session {
 	return &session{
-		p: p, id: p.lastConn.Add(1), node: node, client: newSide(client), upstream: newSide(upstream),
+		p: p, id: p.lastConn.Add(1), node: node, client: newSide(client), upstream: newSide(upstream), dial: p.config.Dial,
 		queue: make(chan *exchange, maxInFlight), arrived: make(chan error), next: make(chan struct{}),
 	}
 }

@@ -12,22 +12,28 @@ import (
 	"github.com/oncelog/oncelog/protocol/connfail"
 )
 
-// serveClient proxies the accepted connection c to up, the broker id. It reports a mistake with TLS, which the broker cannot see.
-func (p *Proxy) serveClient(c, up net.Conn, id int32) {
+// secure wraps the accepted connection c in a TLS server if the proxy uses TLS, and otherwise returns c.
+func (p *Proxy) secure(c net.Conn) net.Conn {
 	if p.config.TLS == nil {
-		s := newSession(p, c, up, id)
-		p.runSession(s)
-		unread, _ := s.client.in.Peek(s.client.in.Buffered()) // it cannot fail
-		p.reportTLS(s, connfail.UnexpectedTLS(unread, p.securityProtocol()))
-		return
+		return c
 	}
-	raw := &connfail.RawConn{Conn: c}
-	secure := tls.Server(raw, p.config.TLS)
-	s := newSession(p, secure, up, id)
-	p.runSession(s)
-	if err := secure.Handshake(); err != nil { // the connection is closed, so this only returns the earlier result
-		p.reportTLS(s, raw.Explain(err, p.securityProtocol()))
+	return tls.Server(&connfail.RawConn{Conn: c}, p.config.TLS)
+}
+
+// dialerFor returns the function that connects to a broker for client, a result of secure. If that
+// depends on the client's certificate, it performs the handshake, and returns its error.
+func (p *Proxy) dialerFor(client net.Conn) (dialFunc, error) {
+	if p.config.DialAs == nil || p.config.TLS == nil || p.config.TLS.ClientAuth < tls.VerifyClientCertIfGiven {
+		return p.config.Dial, nil
 	}
+	secure := client.(*tls.Conn)
+	if err := secure.HandshakeContext(p.ctx); err != nil {
+		return nil, err
+	}
+	if chain := secure.ConnectionState().PeerCertificates; len(chain) > 0 {
+		return p.config.DialAs(chain[0]), nil
+	}
+	return p.config.DialAs(nil), nil
 }
 
 // certifiedHost returns host, or the configured host of the listener for the broker id if the proxy's certificate is valid
@@ -46,11 +52,32 @@ func (p *Proxy) certifiedHost(id int32, host string) string {
 	return certname.Advertised(p.config.TLS.Certificates[0].Leaf, listening, host)
 }
 
-// reportTLS emits an event if err is a *connfail.Error, and the session s has ended before its first request.
-func (p *Proxy) reportTLS(s *session, err error) {
-	var failure *connfail.Error
-	if errors.As(err, &failure) && !s.began {
-		failure.Emit(p.config.Events.Sink(s.node), &protocol.Conn{ID: s.id, Remote: s.client.RemoteAddr(), Protocol: p.securityProtocol()})
+// reportTLSMistake emits an event if the session s has ended before its first request because of a
+// mistake with TLS, which the broker cannot see.
+func (p *Proxy) reportTLSMistake(s *session) {
+	switch {
+	case s.began:
+	case p.config.TLS != nil:
+		p.reportHandshake(s.client.Conn, s.id, s.node)
+	default:
+		unread, _ := s.client.in.Peek(s.client.in.Buffered()) // it cannot fail
+		p.reportFailure(connfail.UnexpectedTLS(unread, p.securityProtocol()), s.client, s.id, s.node)
+	}
+}
+
+// reportHandshake emits an event if the handshake of the TLS connection client has failed. The
+// handshake must be over, or the connection closed.
+func (p *Proxy) reportHandshake(client net.Conn, id int64, node int32) {
+	secure := client.(*tls.Conn)
+	if err := secure.Handshake(); err != nil { // this only returns the earlier result
+		p.reportFailure(secure.NetConn().(*connfail.RawConn).Explain(err, p.securityProtocol()), client, id, node)
+	}
+}
+
+// reportFailure emits an event for the connection client to the broker node, if err is a *connfail.Error.
+func (p *Proxy) reportFailure(err error, client net.Conn, id int64, node int32) {
+	if failure, ok := errors.AsType[*connfail.Error](err); ok {
+		failure.Emit(p.config.Events.Sink(node), &protocol.Conn{ID: id, Remote: client.RemoteAddr(), Protocol: p.securityProtocol()})
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 // would then refuse its own process: the console, and the proxy that injects faults. To accept that certificate from a
 // client is no remedy, because a service that uses the broker's key store by mistake would pass, and fail with Kafka.
 // So the process presents a stand-in: a certificate with the same subject, whose key exists only in its memory.
+// The proxy has no client's key either, so it presents a stand-in for each client's certificate too.
 
 // standInAuthority issues the stand-ins. The brokers of a process share it, because its clients connect to all of them.
 var standInAuthority = sync.OnceValues(func() (*Authority, error) {
@@ -28,15 +29,13 @@ var standInAuthority = sync.OnceValues(func() (*Authority, error) {
 
 // ownCertificate returns the certificate that this process presents to a listener with the configuration server. That
 // is the listener's own, if the listener accepts it from a client. Otherwise it is empty if clients need none, or else
-// a stand-in, whose CA it adds to server.
+// a stand-in. If the listener requests certificates, ownCertificate adds the CA of the stand-ins to server.
 func ownCertificate(server *tls.Config) (*tls.Certificate, error) {
 	own := &server.Certificates[0]
-	if server.ClientAuth == tls.NoClientCert || isValidClient(own, server.ClientCAs) {
+	if server.ClientAuth == tls.NoClientCert {
 		return own, nil
 	}
-	if server.ClientAuth != tls.RequireAndVerifyClientCert {
-		return new(tls.Certificate), nil
-	}
+	isAccepted := isValidClient(own, server.ClientCAs)
 	authority, err := standInAuthority()
 	if err != nil {
 		return nil, err
@@ -47,7 +46,31 @@ func ownCertificate(server *tls.Config) (*tls.Certificate, error) {
 		return nil, fmt.Errorf("read the CAs of the operating system: %w", err)
 	}
 	server.ClientCAs.AddCert(authority.cert)
+	switch {
+	case isAccepted:
+		return own, nil
+	case server.ClientAuth != tls.RequireAndVerifyClientCert:
+		return new(tls.Certificate), nil
+	}
 	return authority.standInFor(own.Leaf)
+}
+
+// OnBehalfOf returns a copy of own, a result of TLS.OwnClient, to which the brokers of this process
+// give the principal of the certificate client. The caller must have verified that certificate. If
+// client is nil, the copy presents none.
+func OnBehalfOf(own *tls.Config, client *x509.Certificate) *tls.Config {
+	config := own.Clone()
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		if client == nil {
+			return new(tls.Certificate), nil
+		}
+		authority, err := standInAuthority()
+		if err != nil {
+			return nil, err
+		}
+		return authority.standInFor(client)
+	}
+	return config
 }
 
 // isValidClient reports whether a server that trusts roots accepts the certificate from a client.

@@ -14,6 +14,7 @@ package local
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"net"
@@ -23,6 +24,8 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
+	"github.com/oncelog/oncelog/internal/auth"
+	"github.com/oncelog/oncelog/internal/ownclient"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/search"
@@ -36,6 +39,7 @@ type Cluster struct {
 	Brokers Brokers
 	Nodes   []*Node
 	Access  demo.Access // connects with the brokers' own credentials
+	OwnTLS  *tls.Config // that of Access if the brokers run in this process; may be nil
 	Events  *event.Ring // the brokers' events; nil if none are kept
 	Resets  bool        // oncelog.reset.enable of the brokers
 	// Fixtures maps names to the fixture files that a reset can load.
@@ -64,6 +68,11 @@ func (c *Cluster) OpenProxy(secure *tls.Config, logger *slog.Logger) (err error)
 		config.Nodes = append(config.Nodes, proxy.Node{ID: n.ID, Upstream: n.Address, Listen: n.Public})
 	}
 	config.TLS, config.Events = secure, c.Events
+	if c.OwnTLS != nil {
+		config.DialAs = func(client *x509.Certificate) ownclient.DialFunc {
+			return ownclient.WithTLS(new(net.Dialer).DialContext, auth.OnBehalfOf(c.OwnTLS, client))
+		}
+	}
 	if c.proxy, err = proxy.Open(config); err != nil {
 		return err
 	}

@@ -58,7 +58,6 @@ func (f *devFlags) placeListener(properties map[string]string, portGiven bool) e
 	if !f.security.On() {
 		addOwnUser(properties, f.listener)
 	}
-	f.warnOfSharedPrincipal(properties)
 	return nil
 }
 
@@ -146,14 +145,4 @@ func addOwnUser(properties map[string]string, name string) {
 
 func hasAuthorizer(properties map[string]string) bool {
 	return strings.TrimSpace(properties["authorizer.class.name"]) != ""
-}
-
-// warnOfSharedPrincipal warns if permissions depend on the certificates of clients, which end at the proxy.
-func (f *devFlags) warnOfSharedPrincipal(properties map[string]string) {
-	clientAuth := strings.ToLower(auth.ForListener(properties, f.listener).Get("ssl.client.auth"))
-	identifies := protocolOf(properties, f.listener) == "SSL" && (clientAuth == "required" || clientAuth == "requested")
-	if f.faults && identifies && hasAuthorizer(properties) {
-		f.warnings = append(f.warnings, "all clients have the same permissions: with --faults, their certificates end at the proxy, "+
-			"which connects as the broker itself. To test the permissions of a certificate, pass --faults=false")
-	}
 }

@@ -47,7 +47,7 @@ func TestAPortChangesOnlyTheAddress(t *testing.T) {
 		{name: "the address of no listener", settings: "advertised.listeners=SSL://a:2", want: "PLAINTEXT", advertised: "SSL://a:2"},
 		{name: "permissions of certificates", settings: "listeners=SSL://:1 ssl.client.auth=required" + authorizer, want: "SSL"},
 		{name: "the same behind the proxy", settings: "listeners=SSL://:1 ssl.client.auth=required" + authorizer, faults: true,
-			want: "SSL", warning: "all clients have the same permissions"},
+			want: "SSL"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			f := devFlags{brokers: 1, port: test.port, faults: test.faults}

@@ -110,6 +110,7 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 		s.openRegistry(access.Client)
 	}
 	if faults {
+		s.cluster.OwnTLS = access.Client.TLS
 		if err := s.cluster.OpenProxy(access.Server, s.logger); err != nil {
 			return startError(err)
 		}
