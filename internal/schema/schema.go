@@ -75,6 +75,8 @@ type language interface {
 
 	// Encode converts JSON to the payload of a record.
 	Encode(value []byte) ([]byte, error)
+	// FieldAccepts reports whether the named field of a record takes a JSON string, and whether it takes null.
+	FieldAccepts(name string) (text, null bool)
 }
 
 // An Incompatibility is one reason why a reader with one schema cannot read what a writer with another schema wrote.

@@ -36,12 +36,13 @@ func encoder(ctx context.Context, a *cli.App, f *cli.RegistryFlags, topic, with,
 		return nil, cli.Usage("--schema needs a schema registry: start oncelog dev --schema-registry, or pass --schema-registry http://%s",
 			cli.DefaultRegistry)
 	}
-	return EncoderOf(ctx, c, topic, with, message)
+	return EncoderOf(ctx, c, topic, with, message, false)
 }
 
 // EncoderOf returns a function that encodes JSON values for a topic with a schema of registry c. with is a schema file
-// to register, a schema id, or "latest"; message optionally names a Protobuf message.
-func EncoderOf(ctx context.Context, c *serde.Client, topic, with, message string) (func([]byte) ([]byte, error), error) {
+// to register, a schema id, or "latest"; message optionally names a Protobuf message. areRows means that the values
+// come from ReadCSVRecords, so their fields still need the types of the schema.
+func EncoderOf(ctx context.Context, c *serde.Client, topic, with, message string, areRows bool) (func([]byte) ([]byte, error), error) {
 	values := serde.Place{Topic: topic}
 	id, err := strconv.Atoi(with)
 	switch {
@@ -65,12 +66,28 @@ func EncoderOf(ctx context.Context, c *serde.Client, topic, with, message string
 		if !json.Valid(value) {
 			return nil, errors.New("with --schema, a value must be JSON")
 		}
+		if areRows {
+			typed, err := withTypes(known, value)
+			if err != nil {
+				return nil, err
+			}
+			value = typed
+		}
 		encoded, err := serde.Encode(known, id, value)
 		if errors.Is(err, protobuf.ErrFirstMessage) {
 			err = fmt.Errorf("%w; choose one with --schema-message NAME", err)
 		}
 		return encoded, err
 	}, nil
+}
+
+// withTypes returns a value of ReadCSVRecords with the types that its columns have in known.
+func withTypes(known *schema.Schema, value []byte) ([]byte, error) {
+	var row map[string]string
+	if err := json.Unmarshal(value, &row); err != nil {
+		return nil, err
+	}
+	return known.FromRow(row)
 }
 
 // registerFile registers the schema in the named file under subject, and returns its id. It registers nothing if

@@ -49,13 +49,21 @@ func (t *trial) encode(ctx context.Context, plain []*kgo.Record) (encoded []*kgo
 		if r.Value != nil {
 			var err error
 			if one.Value, err = encode(r.Value); err != nil {
-				return nil, fmt.Errorf("input record %d does not fit --schema %s: %w. Give other records with --data",
-					i+1, t.settings.Schema, err)
+				return nil, misfitError(t.settings, i+1, r.Value, err)
 			}
 		}
 		encoded = append(encoded, &one)
 	}
 	return encoded, nil
+}
+
+// misfitError returns the error, with advice, for input record n, whose value the schema has refused with err.
+func misfitError(s *config.Settings, n int, value []byte, err error) error {
+	if s.Data != "" {
+		return fmt.Errorf("record %d of --data %s does not fit --schema %s: %w", n, s.Data, s.Schema, err)
+	}
+	return fmt.Errorf("--schema %s needs --data FILE with records of that schema, as JSON lines or CSV. "+
+		"Without it, the values are like %s, and %w", s.Schema, value, err)
 }
 
 // arrange prepares the input for the failure f. It holds back the records that are to arrive during or after the failure.

@@ -53,7 +53,8 @@ SPRING_KAFKA_BOOTSTRAP_SERVERS and similar variables, or instead of {brokers} in
 arguments. If it has a fixed address, such as localhost:9092, use --listen 9092.
 With --tls and --user, the brokers accept only clients that use TLS and log in.
 The program gets generated records with distinct keys, or your own with --data: from the
-topics of --input, or by HTTP with --post.
+topics of --input, or by HTTP with --post. A generated value is like
+{"id":"order-1","number":1,"amount":100}, so a --schema with other fields needs --data.
 
 By default, oncelog looks at the topics that the program writes to. --effects looks at
 what it does elsewhere: "stdout" counts the lines that it prints, "file:NAME" reads a file,
@@ -120,7 +121,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringVar(&f.Post, "post", "", "post the input to this URL of the program; {port} is a free port, which it finds in PORT")
 	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
 	flags.StringVar(&f.Schema, "schema", "",
-		"write the input with this schema: a file (.avsc, .json or .proto), or latest if --before registers one")
+		"write the records of --data with this schema: a file (.avsc, .json or .proto), or latest if --before registers one")
 	records.SchemaMessageFlag(flags, &f.SchemaMessage)
 	flags.StringVar(&f.KeyField, "key-field", "", "field with the key, if --data has a JSON value in each line; or the key's column in CSV")
 	flags.StringVar(&f.Match, "match", "",

@@ -34,13 +34,15 @@ const (
 func tryOptions(s *config.Settings) (o try.Options, err error) {
 	o = try.Options{Settings: *s, Store: tries()}
 	o.Encoder = func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
-		return records.EncoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
+		return records.EncoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage, isCSV(s.Data))
 	}
 	if s.Data != "" {
 		o.Input, o.Fixture, err = readData(s)
 	}
 	return o, err
 }
+
+func isCSV(file string) bool { return strings.EqualFold(filepath.Ext(file), ".csv") }
 
 // readData reads the --data file. It returns either the records for each input topic, or a fixture.
 func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err error) {
@@ -49,7 +51,7 @@ func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err
 		return nil, nil, cli.Usage("--data: %w", err)
 	}
 	defer file.Close()
-	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
+	if isCSV(s.Data) {
 		input, err = readCSVWithKey(file, s.KeyField)
 	} else {
 		d := &jsonData{settings: s, topics: map[string]bool{}}

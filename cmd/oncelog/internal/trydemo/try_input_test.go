@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
@@ -168,4 +170,29 @@ func savedForms(text string) map[string][]byte {
 		forms["UTF-16"] = append(forms["UTF-16"], c, 0)
 	}
 	return forms
+}
+
+func TestASchemaNeedsDataThatFitsIt(t *testing.T) {
+	avsc := dataFile(t, "order.avsc",
+		[]byte(`{"type": "record", "name": "Order", "fields": [{"name": "orderId", "type": "string"}, {"name": "quantity", "type": "int"}]}`))
+	for rows, want := range map[string]string{
+		"":                               "needs --data FILE with records of that schema",
+		"orderId,quantity\n1,2\n2,5\n":   "start the program", // so the input was written
+		"orderId,quantity\n1,2\n2,two\n": "record 2 of --data",
+	} {
+		s := config.Settings{
+			Program: []string{filepath.Join(t.TempDir(), "none")}, Inputs: []string{"orders"}, Schema: avsc,
+			Partitions: 1, Brokers: 1, Quiet: time.Second, Timeout: time.Minute,
+		}
+		if rows != "" {
+			s.Data = dataFile(t, "orders.csv", []byte(rows))
+		}
+		o, err := tryOptions(&s)
+		if o.Store.Dir = t.TempDir(); err == nil {
+			_, err = try.Do(t.Context(), o)
+		}
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("with %q: %v, want %s", rows, err, want)
+		}
+	}
 }
