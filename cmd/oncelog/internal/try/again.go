@@ -59,7 +59,7 @@ func Again(ctx context.Context, o Options, earlier *verdict.Result, n int) (verd
 // even after an error.
 func reopen(ctx context.Context, o Options, earlier *verdict.Result) (s *session, dir string, end func() error, err error) {
 	o.Settings = earlier.Settings
-	if err := o.resolve(ctx); err != nil {
+	if err := o.resolveWith(ctx, o.Settings.Reopen); err != nil {
 		return nil, "", func() error { return nil }, err
 	}
 	forwarder, err := listen(o.Settings.Listen)

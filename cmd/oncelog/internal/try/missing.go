@@ -213,7 +213,7 @@ func (t *trial) moveAside(name string) error {
 		return err
 	}
 	t.dir = filepath.Join(from, name)
-	err = os.Mkdir(t.dir, 0o755)
+	err = os.Mkdir(t.dir, verdict.DirMode)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), discardedPrefix) {
 			err = errors.Join(err, os.Rename(filepath.Join(from, e.Name()), filepath.Join(t.dir, e.Name())))

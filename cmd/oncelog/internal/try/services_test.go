@@ -140,7 +140,13 @@ func checkReports(t *testing.T, store verdict.Store) {
 			t.Error("JUnit has no failure")
 		}
 	}
-	err = filepath.WalkDir(store.Dir, func(name string, d fs.DirEntry, err error) error {
+	checkNotStored(t, store, bankPassword)
+}
+
+// checkNotStored checks that no file in store contains the password.
+func checkNotStored(t *testing.T, store verdict.Store, password string) {
+	t.Helper()
+	err := filepath.WalkDir(store.Dir, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -148,7 +154,7 @@ func checkReports(t *testing.T, store verdict.Store) {
 		if packed, notPacked := gzip.NewReader(bytes.NewReader(text)); notPacked == nil {
 			text, err = io.ReadAll(packed)
 		}
-		if bytes.Contains(text, []byte(bankPassword)) || bytes.Contains(text, []byte(url.QueryEscape(bankPassword))) {
+		if bytes.Contains(text, []byte(password)) || bytes.Contains(text, []byte(url.QueryEscape(password))) {
 			t.Errorf("%s has the password", name)
 		}
 		return err

@@ -161,11 +161,11 @@ func (t *trial) open(ctx context.Context, f plan.Failure) error {
 // prepareBrokers creates the run's directory, and starts the brokers.
 func (t *trial) prepareBrokers(ctx context.Context) (err error) {
 	t.began = time.Now()
-	if err := os.MkdirAll(t.dir, 0o755); err != nil {
+	if err := os.MkdirAll(t.dir, verdict.DirMode); err != nil {
 		return err
 	}
 	if dir := t.workDir(); dir != "" {
-		if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
+		if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, verdict.DirMode)); err != nil {
 			return err
 		}
 	}

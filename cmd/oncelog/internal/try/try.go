@@ -97,7 +97,10 @@ func open(o Options, name string) *session {
 
 // resolve unpacks the fixture, reads the --uses variables, compiles the --ignore patterns, and checks that the services
 // of --uses accept connections.
-func (o *Options) resolve(ctx context.Context) error {
+func (o *Options) resolve(ctx context.Context) error { return o.resolveWith(ctx, o.Settings.Resolve) }
+
+// resolveWith is like resolve, and completes the settings with complete, which gets the input.
+func (o *Options) resolveWith(ctx context.Context, complete func([]*kgo.Record) error) error {
 	if err := o.unpack(ctx); err != nil {
 		return err
 	}
@@ -105,7 +108,7 @@ func (o *Options) resolve(ctx context.Context) error {
 	if input == nil {
 		input = generate(&o.Settings)
 	}
-	if err := o.Settings.Resolve(input); err != nil {
+	if err := complete(input); err != nil {
 		return err
 	}
 	return checkServices(&o.Settings, ctx)

@@ -45,7 +45,7 @@ For the run with bad records: 0: all good records were processed.`,
 			}
 			given, err := login.ParseUsers(users)
 			if err == nil {
-				err = login.WithPasswords(r.Settings.Users, given)
+				err = r.Settings.SetPasswords(given)
 			}
 			if err != nil {
 				return cli.Usage("%w", err)
@@ -54,7 +54,8 @@ For the run with bad records: 0: all good records were processed.`,
 		},
 	}
 	tryNameFlag(cmd, &name)
-	cmd.Flags().StringArrayVar(&users, "user", nil, "a user of the try as NAME:PASSWORD (repeat): passwords are not stored")
+	cmd.Flags().StringArrayVar(&users, "user", nil,
+		"a user of the try, or of a URL in its commands, as NAME:PASSWORD (repeat): passwords are not stored")
 	return cmd
 }
 

@@ -16,7 +16,7 @@ const (
 	minSecret = 5
 )
 
-// A secret is one spelling of the password in a variable of --uses.
+// A secret is one spelling of a password: of a variable, of --user, or of a URL in a command.
 type secret struct {
 	text        string
 	placeholder string         // replaces it in stored commands
@@ -26,7 +26,7 @@ type secret struct {
 // Secrets are masked in everything that a try stores or prints.
 type Secrets []secret
 
-// newSecrets returns the patterns that mask the passwords of the environment variable name, in their plain, URL-escaped
+// newSecrets returns the patterns that mask the passwords of name, a variable or a user, in their plain, URL-escaped
 // and JSON forms. A password that is short, or for which public returns true, is masked only where a password is
 // expected: otherwise postgres:postgres would also hide the user's name, and so reveal the password.
 func newSecrets(name string, passwords []string, public func(string) bool) (all Secrets) {
@@ -83,7 +83,7 @@ func (all Secrets) fold(command string) string {
 
 // Unfold replaces the placeholders in a stored command with their passwords. It reverses fold.
 func (all Secrets) Unfold(command string) string {
-	for _, s := range all {
+	for _, s := range slices.Backward(all) { // a later password may occur in the placeholder of an earlier one
 		command = strings.ReplaceAll(command, s.placeholder, s.text)
 	}
 	return command

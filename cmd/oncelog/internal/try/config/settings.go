@@ -93,7 +93,10 @@ type Settings struct {
 
 	InOrder bool `json:"-"` // the input records specify their partitions
 
-	// Set by resolve.
+	// URLLogins names the passwords that Resolve has taken out of the URLs in the commands.
+	URLLogins []login.User `json:"url_logins,omitempty"`
+
+	// Set by Resolve and Reopen.
 	Services []Use            `json:"-"`
 	Secrets  Secrets          `json:"-"`
 	Ignored  []*regexp.Regexp `json:"-"`
@@ -168,10 +171,49 @@ func (s *Settings) checkPost() error {
 	return nil
 }
 
-// Resolve reads and parses the environment variables of Uses, and compiles Ignore. A shell may have expanded a
-// variable's value or its password into the commands; resolve replaces both with placeholders, because the settings are
-// stored. input is searched for passwords that also occur as ordinary data.
+// Resolve completes the settings of a new try. It reads the environment variables of Uses, and
+// compiles Ignore. The settings are stored, so it replaces the passwords in the commands with
+// placeholders, and the values of those variables too, which a shell may have expanded there. input is
+// searched for passwords that also occur as ordinary data.
 func (s *Settings) Resolve(input []*kgo.Record) error {
+	if err := s.read(input); err != nil {
+		return err
+	}
+	s.Program, s.Effects = slices.Clone(s.Program), slices.Clone(s.Effects)
+	for _, command := range s.commands() {
+		*command = s.fold(*command)
+	}
+	s.URLLogins = s.findURLLogins()
+	inURLs := s.secretsOf(s.URLLogins, input)
+	for _, command := range s.commands() {
+		*command = inURLs.fold(*command)
+	}
+	s.Secrets = slices.Concat(s.Secrets, inURLs, s.environmentSecrets(input))
+	return s.checkSlots()
+}
+
+// Reopen is like Resolve for stored settings, whose commands have their placeholders. It requires SetPasswords.
+func (s *Settings) Reopen(input []*kgo.Record) error {
+	if err := s.read(input); err != nil {
+		return err
+	}
+	s.Secrets = slices.Concat(s.Secrets, s.secretsOf(s.URLLogins, input), s.environmentSecrets(input))
+	return s.checkSlots()
+}
+
+// commands returns the texts that may contain a password: Before, the program's arguments, and Effects.
+func (s *Settings) commands() []*string {
+	all := []*string{&s.Before}
+	for _, texts := range [][]string{s.Program[min(1, len(s.Program)):], s.Effects} {
+		for i := range texts {
+			all = append(all, &texts[i])
+		}
+	}
+	return all
+}
+
+// read sets Ignored and Services, and the Secrets of Services and Users.
+func (s *Settings) read(input []*kgo.Record) error {
 	s.Ignored = nil
 	for _, pattern := range s.Ignore {
 		compiled, err := regexp.Compile(pattern)
@@ -194,14 +236,8 @@ func (s *Settings) Resolve(input []*kgo.Record) error {
 		public := func(password string) bool { return strings.Count(value, password) > 1 || s.isPublic(password, input) }
 		s.Secrets = append(s.Secrets, newSecrets(name, parsed.Passwords, public)...)
 	}
-	s.Before = s.fold(s.Before)
-	s.Program, s.Effects = slices.Clone(s.Program), slices.Clone(s.Effects)
-	for _, commands := range [][]string{s.Program[min(1, len(s.Program)):], s.Effects} {
-		for i := range commands {
-			commands[i] = s.fold(commands[i])
-		}
-	}
-	return s.checkSlots()
+	s.Secrets = append(s.Secrets, s.secretsOf(s.Users, input)...)
+	return nil
 }
 
 // isPublic reports whether text, a password, occurs in the name of a topic, variable or output, or in an input record,
@@ -224,10 +260,11 @@ func (s *Settings) fold(command string) string {
 
 // Unfold returns a stored command with its placeholders replaced by the original variable values and passwords.
 func (s *Settings) Unfold(command string) string {
+	command = s.Secrets.Unfold(command)
 	for _, u := range s.Services {
 		command = strings.ReplaceAll(command, u.Placeholder(), u.value)
 	}
-	return s.Secrets.Unfold(command)
+	return command
 }
 
 // IsProducer reports whether the program under test only produces: it has no input topic and gets no input by POST.
@@ -286,10 +323,10 @@ func (s *Settings) Copies() int {
 }
 
 // AgainCommand returns the oncelog try again command line that repeats the run with the given number. It includes a
-// --user flag for each user, because passwords are not stored.
+// --user flag for each user and each login of a URL, because passwords are not stored.
 func (s *Settings) AgainCommand(run int) string {
 	command := fmt.Sprintf("oncelog try again %d", run)
-	for _, user := range s.Users {
+	for _, user := range slices.Concat(s.Users, s.URLLogins) {
 		command += " --user " + shell.Quote(user.Name+":PASSWORD")
 	}
 	return command

@@ -14,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/internal/apiname"
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/textfile"
 )
 
@@ -22,6 +23,9 @@ const Folder = ".oncelog/try"
 
 // MaxStore limits the size of the store in bytes. The oldest tries are removed first.
 const MaxStore = 200 << 20
+
+// DirMode keeps other users out of the directories of a store, which contain records and commands.
+const DirMode = 0o700
 
 // A Store is a directory with a subdirectory for each try, named by its start time:
 //
@@ -60,19 +64,21 @@ var ErrNoTry = errors.New("no such try")
 
 // Create creates the directory for a new try (one invocation of oncelog try) and returns its name, which is derived from now.
 func (s Store) Create(now time.Time) (name string, err error) {
-	if err := os.MkdirAll(s.Dir, 0o755); err != nil {
+	if err := os.MkdirAll(s.Dir, DirMode); err != nil {
 		return "", fmt.Errorf("keep the runs: %w", err)
 	}
-	// The store is not part of the user's project.
-	if err := os.WriteFile(filepath.Join(s.Dir, ".gitignore"), []byte("*\n"), 0o644); err != nil {
-		return "", err
+	ignore := filepath.Join(s.Dir, ".gitignore") // The store is not part of the user's project.
+	if _, err := os.Lstat(ignore); errors.Is(err, fs.ErrNotExist) {
+		if err := os.WriteFile(ignore, []byte("*\n"), 0o644); err != nil {
+			return "", err
+		}
 	}
 	base := now.Format("20060102-150405")
 	for i := 1; ; i++ {
 		if name = base; i > 1 {
 			name = fmt.Sprintf("%s-%d", base, i)
 		}
-		err := os.Mkdir(filepath.Join(s.Dir, name), 0o755)
+		err := os.Mkdir(filepath.Join(s.Dir, name), DirMode)
 		if !errors.Is(err, fs.ErrExist) {
 			return name, err
 		}
@@ -263,15 +269,18 @@ func (s Store) names() (names []string, err error) {
 	return names, err
 }
 
+// ownName matches the names that Create gives.
+var ownName = lazy.Regexp(`^\d{8}-\d{6}(-\d+)?$`)
+
 // Trim removes the store's oldest subdirectories, one for each invocation of oncelog try, until it takes at most limit
-// bytes. The newest is always kept.
+// bytes. The newest is always kept, and so is a directory to which the user has given another name.
 func (s Store) Trim(limit int64) error {
 	entries, err := os.ReadDir(s.Dir)
 	if err != nil {
 		return err
 	}
 	left := limit
-	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() })
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() || !ownName().MatchString(e.Name()) })
 	for i, e := range slices.Backward(entries) {
 		dir := filepath.Join(s.Dir, e.Name())
 		size, err := sizeOf(dir)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 )
@@ -50,5 +51,28 @@ func TestStore(t *testing.T) {
 	}
 	if all, err := s.List(); err != nil || len(all) != 1 {
 		t.Errorf("the newest is to stay: %v, %v", all, err)
+	}
+}
+
+func TestAStoreLeavesTheUsersFilesAlone(t *testing.T) {
+	s := Store{t.TempDir()}
+	own := []string{".gitignore", "1-notes/a", "20250102-150405-kept/a", "kept/a"}
+	for _, name := range own {
+		file := filepath.Join(s.Dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte("mine"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	name, err := s.Create(time.Now())
+	if err := errors.Join(err, s.Save(&Result{Try: name}), s.Trim(1)); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range own {
+		if text, err := os.ReadFile(filepath.Join(s.Dir, name)); string(text) != "mine" {
+			t.Errorf("%s has %q: %v", name, text, err)
+		}
+	}
+	if info, err := os.Stat(filepath.Join(s.Dir, name)); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o700 {
+		t.Errorf("the try must stay, and be private: %v, %v", info, err)
 	}
 }
