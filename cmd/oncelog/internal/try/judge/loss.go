@@ -153,10 +153,15 @@ func (l *loss) inWrite() string {
 		return "acks"
 	case l.CommitsEarly && l.wasInterrupted() && l.endedAfterCommit(): // it may still have been retrying
 		return ""
-	case endsInFailure(l.work) && (l.commit != nil || !l.inGroup()):
+	case endsInFailure(l.work) && (l.committerWrote() || l.commit == nil && !l.inGroup()):
 		return "gives-up"
 	}
 	return ""
+}
+
+// committerWrote reports whether the instance that committed the record has tried to write its result.
+func (l *loss) committerWrote() bool {
+	return l.commit != nil && slices.ContainsFunc(l.work, func(w *story.Line) bool { return w.Program == l.commit.Program })
 }
 
 // atStart recognizes a record that a later instance did not get.
@@ -227,7 +232,7 @@ func (l *loss) outsideKafka() string {
 		return "responds-before-stored"
 	case l.Remembers && !stored && (l.restarted() || endsInFailure(l.work)):
 		return markedBeforeSend
-	case l.skippedAfterMark():
+	case l.skippedAfterMark(), l.skippedAfterRestart():
 		return "marked-before-work"
 	}
 	return ""
@@ -303,6 +308,16 @@ func (l *loss) skippedAfterMark() bool {
 		return o.Program < lookup.Program && o.Ms < lookup.Ms && o.Service == lookup.Service && o.Record == l.key && o.OK() &&
 			!o.ServiceStep().OnlyReads()
 	})
+}
+
+// skippedAfterRestart reports whether an instance tried in vain to write the result of a single
+// record, and a later one got that record, committed it without a write, and went on.
+func (l *loss) skippedAfterRestart() bool {
+	if !l.unfinished || len(l.work) == 0 || l.usualDeliveries(l.key) > 1 || l.endedAfterCommit() {
+		return false
+	}
+	wroteLater := slices.ContainsFunc(l.work, func(w *story.Line) bool { return w.Program >= l.commit.Program })
+	return !wroteLater && l.beforeCommit(func(o *story.Line) bool { return o.Delivers(l.key) }) != nil
 }
 
 // overwritten returns "stale-overwrite" if key has several records, and a paused instance wrote its result after the

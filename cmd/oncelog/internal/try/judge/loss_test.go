@@ -13,6 +13,7 @@ import (
 
 var (
 	killed    = story.Line{Change: story.Killed}
+	exited    = story.Line{Change: story.Exited}
 	refetched = by(2, script()[1])
 	rejection = []string{"RECORD_LIST_TOO_LARGE"}
 )
@@ -94,7 +95,14 @@ func TestACauseNeedsEvidence(t *testing.T) {
 		{Lost, "PAY", "skipped-in-retry", observed("ab", call("a", "a", "503"), again, done)},
 		{Lost, "PAY", "committed-at-shutdown", observed("ab", call("a", "a", "503"), again, sigterm, done)},
 		{Lost, "receipts", "gives-up", observed("ab", write(line{Codes: rejection}), again, write(line{Codes: rejection}), done)},
-		{Lost, "receipts", "", observed("ab", rejectedInTxn, abort, refetched, by(2, offsets), by(2, end))},
+		{Lost, "receipts", "marked-before-work", observed("ab", rejectedInTxn, abort, refetched, by(2, offsets), by(2, end))},
+		{Lost, "receipts", "marked-before-work", observed("ab", write(line{Codes: rejection}), exited, refetched, by(2, done))},
+		{Lost, "receipts", "marked-before-work", observed("ab", write(line{Act: fault.Drop, Hangs: true}), killed, refetched, by(2, done))},
+		{Lost, "receipts", "", observed("ab", write(line{Codes: rejection}), exited, by(2, done))},
+		{Lost, "receipts", "", observed("aa", write(line{Codes: rejection}), exited, refetched, by(2, done))},
+		{Lost, "receipts", "commit-during-work", observed("ab", write(line{Codes: rejection}), exited, refetched, by(2, done), by(2, killed))},
+		{Lost, "receipts", "gives-up",
+			observed("ab", write(line{Codes: rejection}), exited, refetched, by(2, write(line{Codes: rejection})), by(2, done))},
 		{Lost, "receipts", "gives-up", observed("ab", rejectedInTxn, abort, again, rejectedInTxn, abort, done, line{Change: story.Exited})},
 		{Lost, "receipts", "offset-outside-transaction", observed("ab", rejectedInTxn, abort, again, rejectedInTxn, killed, refetched,
 			by(2, inTxn), by(2, done), by(2, killed))},
