@@ -134,6 +134,9 @@ func (t *task) check(v verdict, exitCode int) error {
 	if t.truth == effectivelyOnce {
 		wantCode = 0
 	}
+	if t.truth == effectivelyOnce && v.soFar {
+		wantCode = 4
+	}
 	switch {
 	case v.Verdict != t.truth:
 		return fmt.Errorf("the verdict is %q, but the true one is %q: %+v", v.Verdict, t.truth, v)
@@ -155,6 +158,7 @@ func readVerdict(result []byte) (v verdict, err error) {
 		Effects []struct {
 			Guarantee  string
 			Open       []string
+			Inferred   bool
 			Differs    int
 			LostRun    int `json:"lost_run"`
 			DoubledRun int `json:"doubled_run"`
@@ -165,7 +169,8 @@ func readVerdict(result []byte) (v verdict, err error) {
 	if err := json.Unmarshal(result, &r); err != nil {
 		return v, fmt.Errorf("oncelog try printed no result: %w", err)
 	}
-	if len(r.Effects) != 1 {
+	// The topics beside --effects come last. A loss there shows in the exit code.
+	if len(r.Effects) == 0 || len(r.Effects) > 1 && !r.Effects[1].Inferred {
 		return v, fmt.Errorf("oncelog try judged %d outputs instead of one. %s", len(r.Effects), r.Problem)
 	}
 	failure := func(run int) string {

@@ -53,6 +53,9 @@ func TestOnlyTheTrueVerdictPasses(t *testing.T) {
 		{"a stop beside the true verdict", atLeastOnce, `{"guarantee": "at-least-once", "stops_run": 1}`, 1, "at least once, stops"},
 		{"cut short", effectivelyOnce, `{"guarantee": "effectively-once", "open": ["lost"]}`, 0, "so far"},
 		{"--expect passes", atMostOnce, `{"guarantee": "at-most-once", "lost_run": 1}`, 0, "exited with 0"},
+		{"a topic beside a table", effectivelyOnce, `{"guarantee": "effectively-once"}, {"guarantee": "at-least-once", "inferred": true}`, 0, ""},
+		{"a loss there", effectivelyOnce, `{"guarantee": "effectively-once"}, {"guarantee": "none", "inferred": true}`, 1, "exited with 1"},
+		{"two outputs", effectivelyOnce, `{"guarantee": "effectively-once"}, {"guarantee": "effectively-once"}`, 0, "2 outputs"},
 		{"no output", effectivelyOnce, ``, 0, "0 outputs"},
 	} {
 		v, err := readVerdict([]byte(`{"tried": [{"what": "killed"}], "effects": [` + c.effects + `]}`))
@@ -61,6 +64,15 @@ func TestOnlyTheTrueVerdictPasses(t *testing.T) {
 		}
 		if (err == nil) != (c.wantError == "") || err != nil && !strings.Contains(err.Error(), c.wantError) {
 			t.Errorf("%s: error %v, want %q", c.name, err, c.wantError)
+		}
+	}
+}
+
+func TestAShortenedTryMustNotExitWith0(t *testing.T) {
+	short := task{pattern: pattern{truth: effectivelyOnce}, runs: 12}
+	for code, passes := range map[int]bool{0: false, 1: false, 4: true} {
+		if err := short.check(verdict{Verdict: effectivelyOnce, soFar: true}, code); (err == nil) != passes {
+			t.Errorf("exit code %d: %v", code, err)
 		}
 	}
 }

@@ -5,6 +5,7 @@ package e2e
 import (
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -119,12 +120,16 @@ func TestActionTriesAProgram(t *testing.T) {
 	run := newActionRun(t)
 	const program = ` --effects stdout --runs 2 -- sh -c 'oncelog/oncelog consume orders --group billing -b "$KAFKA_BOOTSTRAP_SERVERS"'`
 	out, err := run.step(t, "TRY="+flags+program)
-	if err != nil {
-		t.Errorf("%v\n%s", err, out)
+	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != cli.ExitIncomplete {
+		t.Errorf("two runs show no guarantee, but the step ends with %v:\n%s", err, out)
 	}
 	summary := run.read(t, "summary")
-	if !strings.HasPrefix(summary, "### oncelog try\n```\nLearning what the program does") || !strings.Contains(summary, "stdout") {
+	if !strings.HasPrefix(summary, "### oncelog try\n```\nLearning what the program does") || !strings.Contains(summary, "stdout") ||
+		!strings.Contains(summary, "holds only so far") {
 		t.Errorf("the summary is %q", summary)
+	}
+	if out, err := run.step(t, "TRY=--input orders"+program); err != nil {
+		t.Errorf("without --expect: %v\n%s", err, out)
 	}
 	out, err = run.step(t, "TRY=--runs 2 -- no-such-program")
 	if err == nil || !strings.Contains(run.read(t, "summary"), "cannot start no-such-program") {

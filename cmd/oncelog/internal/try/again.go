@@ -116,7 +116,7 @@ func atCommit(f plan.Failure, effects []judge.Wrong, t *trace, usual []story.Lin
 	if f.Step.API == "TxnOffsetCommit" {
 		return atEnd(f, t)
 	}
-	doubled := slices.ContainsFunc(effects, func(w judge.Wrong) bool { return len(w.Doubled) > 0 })
+	doubled := slices.ContainsFunc(effects, func(w judge.Wrong) bool { return len(w.Binding().Doubled) > 0 })
 	packed := f.Step.API == "Produce" && (f.Act == plan.KillBefore || f.Act == plan.KillApplied)
 	if f.Act != plan.KillAnswered && !(packed && doubled) || f.Step.Service != "" {
 		return f

@@ -265,7 +265,7 @@ func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 // in the run without failures.
 func (b *badRun) processed(w *watched, got []judge.Yield) bool {
 	for i, want := range b.learned.Yields {
-		if got[i].Lacks(&want, w.name) {
+		if got[i].Lacks(&want, w.name) && !slices.Contains(b.learned.Unjudged, want.Effect) {
 			return false
 		}
 	}
@@ -335,6 +335,9 @@ func (b *badRun) judge(ctx context.Context, got []judge.Yield) (*verdict.BadReco
 func (b *badRun) processedAsGood(ctx context.Context, w *watched, got []judge.Yield) (bool, error) {
 	isCopy := func(r *kgo.Record) bool { return bytes.Equal(r.Value, w.value) }
 	for i, y := range got {
+		if y.Inferred { // it may hold a log, which names the record in any case
+			continue
+		}
 		counted := y.Results()[w.name] > 0 && b.learned.Yields[i].Results()[w.name] > 0
 		isTopic := slices.Contains(b.settings.Outputs, y.Effect)
 		if source := b.settings.EffectSource(y.Effect); counted && source != "" && b.settings.Match == "" && y.Counts[w.name] > 0 {

@@ -45,14 +45,15 @@ func (t *trial) yields(ctx context.Context) ([]judge.Yield, error) {
 
 // An output holds the results of a topic, an --effects or a service, before they are counted.
 type output struct {
-	name    string
-	results []result
-	raw     []result // of a topic: with the records of aborted transactions
-	topic   bool
-	query   bool         // a result that names no record may be a total
-	printed bool         // it is the program's stdout
-	initial *initialRows // nil unless --before leaves rows that name input records
-	keyless []string     // the lines of a file that name none, if only --before has run
+	name     string
+	results  []result
+	raw      []result // of a topic: with the records of aborted transactions
+	topic    bool
+	inferred bool         // see Settings.Inferred
+	query    bool         // a result that names no record may be a total
+	printed  bool         // it is the program's stdout
+	initial  *initialRows // nil unless --before leaves rows that name input records
+	keyless  []string     // the lines of a file that name none, if only --before has run
 }
 
 // A result is a record, a line or a call.
@@ -94,7 +95,7 @@ func (t *trial) readOutputs(ctx context.Context, m *match.Matcher, usual kgo.Iso
 		topics = story.Written(t.cluster.traffic.story(), t.settings.Inputs)
 	}
 	for _, topic := range topics {
-		o := output{name: topic, topic: true}
+		o := output{name: topic, topic: true, inferred: slices.Contains(t.settings.Inferred, topic)}
 		if o.results, err = t.readTopic(ctx, m, topic, usual); err != nil {
 			return nil, err
 		}
@@ -114,7 +115,7 @@ func (t *trial) readOutputs(ctx context.Context, m *match.Matcher, usual kgo.Iso
 		all = append(all, o)
 	}
 	if t.learned == nil {
-		t.baseline.ignoresReads = slices.ContainsFunc(all, func(o output) bool { return len(o.texts()) > 0 && !o.printed }) ||
+		t.baseline.ignoresReads = slices.ContainsFunc(all, func(o output) bool { return len(o.texts()) > 0 && !o.printed && !o.inferred }) ||
 			slices.ContainsFunc(t.settings.Calls, func(service string) bool { return len(t.calls.of(service, false)) > 0 })
 	}
 	ignoresReads := t.baseline.ignoresReads || t.learned != nil && t.learned.IgnoresReads
@@ -142,11 +143,11 @@ func (o *output) count(m *match.Matcher, place match.Place) judge.Yield {
 		return m.At(place, r.Result)
 	}
 	y := judge.NewYield(o.name)
-	y.Printed, y.OwnKeys = o.printed, place.OwnKeys
+	y.Printed, y.OwnKeys, y.Inferred = o.printed, place.OwnKeys, o.inferred
 	if o.topic {
 		y.Raw, y.Stored = map[string]int{}, map[string][]story.Location{}
 	}
-	if place.Many {
+	if place.Many || o.inferred {
 		y.Values = nil
 	}
 	for i := range o.results {

@@ -147,8 +147,8 @@ func sameResults(a, b []judge.Yield) bool {
 		return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 	}
 	return slices.EqualFunc(a, b, func(a, b judge.Yield) bool {
-		// Lines that a program prints about its retries are not progress.
-		return a.Printed && len(a.Counts) == len(b.Counts) || maps.Equal(a.Counts, b.Counts) && maps.EqualFunc(a.Values, b.Values, sameTexts)
+		mayLogRetries := a.Printed || a.Inferred // which are not progress
+		return mayLogRetries && len(a.Counts) == len(b.Counts) || maps.Equal(a.Counts, b.Counts) && maps.EqualFunc(a.Values, b.Values, sameTexts)
 	})
 }
 

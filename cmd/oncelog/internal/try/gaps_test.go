@@ -220,7 +220,8 @@ func TestTwinsWithInputFromTransactions(t *testing.T) {
 				t.Fatal(err)
 			}
 			why, fails := r.Fails(verdict.AtLeastOnce), c.faulty && c.counts
-			if (why != "") != fails || strings.Contains(junit.String(), "<failure") != fails {
+			failures := strings.Count(junit.String(), "<failure") - strings.Count(junit.String(), "holds only so far")
+			if (why != "") != fails || failures > 0 != fails {
 				t.Errorf("--expect fails because %q, want %t\n%s", why, fails, &junit)
 			}
 			if !c.faulty {

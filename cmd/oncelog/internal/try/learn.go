@@ -233,12 +233,15 @@ func (s *session) learnResults(ctx context.Context, t *trial, l *plan.Learned) (
 	if len(t.settings.Outputs)+len(t.settings.Effects) == 0 {
 		t.settings.Outputs = story.Written(lines, t.settings.Inputs)
 	}
-	if t.settings.OwnPartitions, err = t.cluster.ownPartitions(ctx, t.settings); err != nil {
-		return err
-	}
 	if t.settings.IsProducer() {
 		l.Sent = sentKeys(lines)
 		t.sent = l.Sent
+	}
+	if err := t.inferOutputs(ctx); err != nil {
+		return err
+	}
+	if t.settings.OwnPartitions, err = t.cluster.ownPartitions(ctx, t.settings); err != nil {
+		return err
 	}
 	yields, err := t.yields(ctx)
 	if err != nil {
@@ -361,7 +364,8 @@ func (t *trial) leftOut(yields []judge.Yield) (keys []string) {
 	}
 	for _, r := range t.input {
 		key := story.Identity(r.Key, r.Value)
-		if !slices.ContainsFunc(yields, func(y judge.Yield) bool { return y.Results()[key] > 0 }) && !slices.Contains(keys, key) {
+		hasResult := func(y judge.Yield) bool { return !y.Inferred && y.Results()[key] > 0 }
+		if !slices.ContainsFunc(yields, hasResult) && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 		}
 	}

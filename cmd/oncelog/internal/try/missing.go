@@ -55,7 +55,11 @@ func (t *trial) noteMissing(ctx context.Context, exited bool) error {
 		return err
 	}
 	if exited {
-		if _, unreadable := t.yields(ctx); unreadable != nil { // such as a table that it has not created; its exit is the error to report
+		unreadable := t.inferOutputs(ctx)
+		if unreadable == nil {
+			_, unreadable = t.yields(ctx)
+		}
+		if unreadable != nil { // such as a table that it has not created; its exit is the error to report
 			return nil
 		}
 	}
@@ -128,11 +132,14 @@ func (t *trial) onlyCopies() bool {
 // suspectTopics returns the missing topics of the baseline run t, which l describes, that are not outputs, and for which it may
 // have dropped a record. The control run shows such a drop only if it begins with them.
 func (t *trial) suspectTopics(l *plan.Learned) []string {
-	isIncomplete := func(y judge.Yield) bool { return !y.IsEmpty() && len(t.withoutResult([]judge.Yield{y})) > 0 }
+	isIncomplete := func(y judge.Yield) bool {
+		return !y.IsEmpty() && !y.Inferred && len(t.withoutResult([]judge.Yield{y})) > 0
+	}
 	if !slices.ContainsFunc(l.Yields, isIncomplete) {
 		return t.unwritten()
 	}
-	return slices.DeleteFunc(t.baseline.missing.names(), func(topic string) bool { return slices.Contains(t.settings.Outputs, topic) })
+	named := t.settings.NamedTopics()
+	return slices.DeleteFunc(t.baseline.missing.names(), func(topic string) bool { return slices.Contains(named, topic) })
 }
 
 // provideSuspects makes all later runs begin with the suspect topics of the baseline run, which l describes.
@@ -155,7 +162,12 @@ func (s *session) provideSuspects(l *plan.Learned) {
 // confirmed it: that run has other results, takes a topic for an aggregate, or writes to a further topic.
 func (s *session) controlRefutes(control *verdict.Run) bool {
 	l := &s.result.Learned
-	if !s.canRepeatBaseline() || len(control.BaselineCauses) > 0 || !l.MayAggregate && len(s.suspects) == 0 {
+	switch hasMore := func(w judge.Wrong) bool { return len(w.Doubled)+len(w.Differs) > 0 }; {
+	case !s.canRepeatBaseline() || len(control.BaselineCauses) > 0:
+		return false
+	case slices.ContainsFunc(control.Varying, hasMore):
+		return true
+	case !l.MayAggregate && len(s.suspects) == 0:
 		return false
 	}
 	written := story.Written(s.first.cluster.traffic.story(), s.Settings.Inputs)
@@ -189,6 +201,7 @@ func (s *session) discardBaseline() error {
 	s.first, s.discarded = nil, append(s.discarded, t)
 	settings := r.Settings
 	settings.Outputs, settings.OwnPartitions = s.Settings.Outputs, nil // A dead-letter topic may be an output only in that run.
+	settings.Inferred = nil
 	settings.Topics = maps.Clone(t.baseline.missing.partitions)
 	maps.Copy(settings.Topics, r.Settings.Topics)
 	*r = verdict.Result{Try: r.Try, Began: r.Began, Settings: settings, Tried: []verdict.Run{}, Effects: []verdict.Effect{}}
@@ -317,16 +330,11 @@ func (s *session) judgeDiscarded() error {
 
 // moreRunsAdvice returns sentences, with a leading space, if the plan of r was cut short, or else "".
 func moreRunsAdvice(r *verdict.Result) string {
-	const mayShow = " The others may show it: "
-	switch {
+	switch how := r.HowToTryMore(); {
 	case r.Untried == 0:
 		return ""
-	case r.Interrupted():
-		return " " + r.Shortfall() + mayShow + "let the try run to its end."
-	case r.OutOfTime:
-		return " " + r.Shortfall() + mayShow + "allow more time with --budget."
-	case r.Settings.Runs > 0 && r.Settings.Runs < r.Planned:
-		return " " + r.Shortfall() + mayShow + "raise --runs, or leave it out."
+	case how != "":
+		return " " + r.Shortfall() + " The others may show it." + how
 	}
 	return " " + r.Shortfall()
 }
@@ -347,6 +355,6 @@ func (t *trial) compareWith(l *plan.Learned) ([]judge.Wrong, error) {
 	}
 	e := t.evidence()
 	e.Yields, e.Copies, e.Letters = t.countAll(m, outputs, l.Places), t.baseline.missing.copies, t.baseline.missing.letters
-	e.Unstable, e.Unordered, e.Unended = l.Unstable, l.Unordered, t.baseline.missing.exited
+	e.Unstable, e.Unordered, e.Unjudged, e.Unended = l.Unstable, l.Unordered, l.Unjudged, t.baseline.missing.exited
 	return e.LastingHarm(), nil
 }

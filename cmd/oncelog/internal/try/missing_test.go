@@ -319,7 +319,7 @@ func TestNoVerdictForAMissingTopicSaysThatRunsCutThePlanShort(t *testing.T) {
 	s := shortTry(t, "drops copies")
 	s.Runs = 1
 	_, err := Do(t.Context(), Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: s})
-	if text := fmt.Sprint(err); !strings.Contains(text, "no verdict. Only ") || !strings.Contains(text, "raise --runs") {
+	if text := fmt.Sprint(err); !strings.Contains(text, "no verdict. Only ") || !strings.Contains(text, "Raise --runs") {
 		t.Errorf("the try ended with %v, want advice on --runs", err)
 	}
 }

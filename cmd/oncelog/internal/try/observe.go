@@ -19,6 +19,7 @@ func (t *trial) evidence() *judge.Observation {
 	e := &judge.Observation{
 		Topics:   s.Copies(),
 		Outputs:  s.Outputs,
+		Inferred: s.Inferred,
 		Services: s.Calls,
 		Sources:  map[string]string{},
 		Ignore:   s.Ignored,
@@ -67,11 +68,11 @@ func (t *trial) observe(ctx context.Context, yields []judge.Yield) (e *judge.Obs
 		return e, nil
 	}
 	wrong := e.Assess()
-	if slices.ContainsFunc(wrong, func(w judge.Wrong) bool { return len(w.Values)+len(w.Reordered) > 0 }) {
+	if slices.ContainsFunc(wrong, func(w judge.Wrong) bool { return len(w.Values)+len(w.Reordered) > 0 || w.Inferred }) {
 		if err := t.awaitControl(ctx); err != nil { // waits only now, because it may take a while
 			return nil, err
 		}
-		e.Unstable, e.Unordered = t.learned.Unstable, t.learned.Unordered
+		e.Unstable, e.Unordered, e.Unjudged = t.learned.Unstable, t.learned.Unordered, t.learned.Unjudged
 	}
 	if !slices.ContainsFunc(wrong, func(w judge.Wrong) bool { return len(w.Lost) > 0 }) {
 		return e, nil
@@ -121,6 +122,7 @@ func (t *trial) judgeRun(ctx context.Context, r *verdict.Run, yields []judge.Yie
 	if t.control {
 		r.NeverCommits, r.Written = e.NeverCommits(), story.Written(e.Story, t.settings.Inputs)
 		r.Unstable, r.Unordered = e.FindUnstable()
+		r.Varying = e.VaryingInferred()
 		if t.learned.MayAggregate { // so the other runs still wait in awaitTurn
 			t.learned.Aggregates = e.Aggregates
 		}

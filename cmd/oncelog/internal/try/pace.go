@@ -88,7 +88,7 @@ func (t *trial) isComplete(yields []judge.Yield) bool {
 	case slices.ContainsFunc(e.Story, func(l story.Line) bool { return l.Commits() && !l.Acknowledges() }):
 		return traffic.committed(t.cluster.ends)
 	}
-	return !slices.ContainsFunc(yields, func(y judge.Yield) bool { return len(e.WithoutResult(y)) > 0 })
+	return !slices.ContainsFunc(yields, func(y judge.Yield) bool { return !y.Inferred && len(e.WithoutResult(y)) > 0 })
 }
 
 // withoutResult returns a key for each input record that has a result in none of the final yields. If all input is committed, a

@@ -48,6 +48,9 @@ func (o *output) texts() (all []match.Result) {
 // a topic beside such an output may as well hold metrics.
 func (t *trial) regrouped(outputs []output) (topics []string) {
 	for _, o := range outputs {
+		if o.inferred {
+			continue
+		}
 		if len(o.texts()) > 0 {
 			return nil
 		}
@@ -85,7 +88,10 @@ func (s *session) confirmPlaces(ctx context.Context, t *trial, l *plan.Learned) 
 			}
 		}
 		var ambiguous *match.AmbiguousError
-		if l.Places[o.name], err = m.Confirm(o.texts(), fewer[i].texts(), omitted); errors.As(err, &ambiguous) {
+		l.Places[o.name], err = m.Confirm(o.texts(), fewer[i].texts(), omitted)
+		if err != nil && o.inferred {
+			l.Unjudged = append(l.Unjudged, o.name)
+		} else if errors.As(err, &ambiguous) {
 			return fmt.Errorf("oncelog cannot tell which input record a result in %s belongs to. This one has the keys %s:\n  %s\n%s",
 				phrase.Shorten(o.name, judge.MaxName), story.ListOf(ambiguous.Keys, len(ambiguous.Keys)),
 				story.InLine(phrase.Shorten(ambiguous.Text, maxQuoted)), matchAdvice)

@@ -109,6 +109,9 @@ func (r *round) finish(ctx context.Context, i int, run verdict.Run) {
 		r.stop(errUnlike)
 	case act == plan.Nothing:
 		r.result.Learned.Unstable, r.result.Learned.Unordered = run.Unstable, run.Unordered
+		for _, w := range run.Varying {
+			r.result.Learned.Unjudged = append(r.result.Learned.Unjudged, w.Effect)
+		}
 		close(r.controlDone)
 	}
 	r.q.runs[i] = &run

@@ -50,7 +50,7 @@ func (q *schedule) isSettled(try *verdict.Result) bool {
 		return false
 	}
 	r := verdict.Result{Settings: try.Settings, Learned: try.Learned, Tried: q.listed("")}
-	r.Effects, _ = verdict.Tally(r.Learned.Yields, r.Tried)
+	r.Effects, _ = verdict.Tally(r.Learned.JudgedYields(), r.Tried)
 	r.RequireEvidence()
 	return len(r.Effects) > 0 && !slices.ContainsFunc(r.Effects, func(e verdict.Effect) bool {
 		return e.Guarantee != verdict.None || e.Aborted == 0 && r.Tried[e.LostRun-1].HasNewGroup()

@@ -92,7 +92,7 @@ func (t *trial) withholdLoss(r *verdict.Run, lines []story.Line) {
 	}
 	var lost []string
 	for _, w := range r.Effects {
-		if len(w.Doubled)+len(w.Aborted)+len(w.Differs) > 0 {
+		if len(w.Binding().Doubled)+len(w.Aborted)+len(w.Differs) > 0 {
 			return
 		}
 		lost = append(lost, w.Lost...)

@@ -265,7 +265,7 @@ func TestAProgramThatCommitsByATimerIsKilledBeforeThat(t *testing.T) {
 	s := settingsOf(t, "timer")
 	s.Effects = []string{"stdout"}
 	r, _ := tryThese(t, Options{Settings: s}, plan.Failure{Act: "kill-uncommitted", Step: story.Step{API: "Fetch", Topic: "orders", Nth: 1}})
-	says(t, r, "AT LEAST ONCE", "the topic receipts (--output)")
+	says(t, r, "stdout    AT LEAST ONCE", "receipts  AT LEAST ONCE")
 	if !strings.Contains(strings.Join(r.Unchecked, " "), "The lines of stdout were only counted") {
 		t.Errorf("not checked: %q", r.Unchecked)
 	}

@@ -40,7 +40,7 @@ func (t *trial) saveSnapshot(ctx context.Context, r *verdict.Run, yields []judge
 	if t.hasBacklog {
 		s.Usual = usualCounts(t.learned, r.Effects)
 	}
-	if r.Outcome != verdict.Broken {
+	if !r.HasHarm() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, snapshotTime)

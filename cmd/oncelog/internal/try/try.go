@@ -181,11 +181,11 @@ func (s *session) conclude() error {
 	}
 	r.Learned.NeverCommits = r.Tried[0].NeverCommits
 	r.ExplainRestarts()
-	r.Effects, r.Runs = verdict.Tally(r.Learned.Yields, r.Tried)
+	r.Effects, r.Runs = verdict.Tally(r.Learned.JudgedYields(), r.Tried)
 	r.LeaveOpen()
 	r.RequireEvidence()
 	for i := range r.Learned.Yields {
-		if y := &r.Learned.Yields[i]; y.IsEmpty() {
+		if y := &r.Learned.Yields[i]; y.IsEmpty() && !y.Inferred {
 			r.Empty = append(r.Empty, y.Effect)
 		}
 	}

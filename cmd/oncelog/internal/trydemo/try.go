@@ -58,8 +58,9 @@ topics of --input, or by HTTP with --post. A generated value is like
 
 By default, oncelog looks at the topics that the program writes to. --effects looks at
 what it does elsewhere: "stdout" counts the lines that it prints, "file:NAME" reads a file,
-and any other text is a command whose lines are compared after each run. --uses makes the
-program's database fail, too. --calls gives it an HTTP service that counts its requests.
+and any other text is a command whose lines are compared after each run. The topics are then
+judged too, but only a loss fails --expect in those that --output does not name. --uses makes
+the program's database fail, too. --calls gives it an HTTP service that counts its requests.
 
 With --uses, each write of a record gets an error, and some runs pause the program for its
 session timeout, so that locks and marks in the database can expire.
@@ -78,9 +79,10 @@ the verdict. With --transactional-input, it counts in the verdict.
 With --bad-records, it also says what the program does with records that it cannot read:
 stop, skip them, put them aside, or lose others. The guarantee is judged without them.
 
-Exit codes: 0: the guarantee is as good as --expect, or nothing was expected. 1: it is
-not, a value differs, the program stops, or it could not be tried; or it must lose no
-records, and bad ones kept it from processing good ones.`,
+Exit codes: 0: the guarantee of --expect was shown, or nothing was expected. 1: the
+guarantee is worse, a value differs, the program stops, or it could not be tried; or it must
+lose no records, but writes a topic with acks=0 or acks=1, or bad records kept it from
+processing good ones. 4: the guarantee of --expect holds only so far, as with a small --runs.`,
 		Example: `  oncelog try --input orders --calls PAYMENTS_URL -- python billing.py
   oncelog try --input orders --expect at-least-once -- java -jar app.jar {brokers}
   oncelog try --post http://localhost:8080/orders --output orders -- ./api
@@ -269,14 +271,16 @@ func runTry(ctx context.Context, a *cli.App, f *tryFlags) error {
 	if err := printTry(a, r, f); err != nil || f.expect == "" {
 		return err
 	}
-	if why := r.Fails(verdict.Guarantee(f.expect)); why != "" {
+	return checkExpected(r, verdict.Guarantee(f.expect))
+}
+
+// checkExpected returns an error with the exit code of --expect, unless r shows the expected guarantee.
+func checkExpected(r *verdict.Result, expected verdict.Guarantee) error {
+	if why := r.Fails(expected); why != "" {
 		return cli.Failed(cli.ExitFailed, "%s", why)
 	}
-	if bad := r.BadRecords; bad != nil && bad.Outcome == verdict.BadUnknown {
-		fmt.Fprintf(a.Err, "oncelog: --expect %s was judged without bad records. %s\n", f.expect, bad.What)
-	}
-	if why := r.Unproven(verdict.Guarantee(f.expect)); why != "" {
-		fmt.Fprintf(a.Err, "oncelog: --expect %s holds so far. %s\n", f.expect, why)
+	if why := r.Unproven(expected); why != "" {
+		return cli.Failed(cli.ExitIncomplete, "--expect %s holds only so far. %s", expected, why)
 	}
 	return nil
 }

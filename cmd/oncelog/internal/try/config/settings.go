@@ -71,6 +71,10 @@ type Settings struct {
 	CallsResponse string   `json:"calls_response,omitempty"` // their body; "" for {}
 	Post          string   `json:"post,omitempty"`           // the URL that gets the input; {port} stands for a free port
 
+	// Inferred holds those of Outputs that the program was seen to write to beside Effects, and that
+	// the user has not named. Only a loss fails --expect there.
+	Inferred []string `json:"inferred_outputs,omitempty"`
+
 	// OwnPartitions holds the partition count of each output that the program has created with a count other than Partitions.
 	OwnPartitions map[string]int32 `json:"own_partitions,omitempty"`
 
@@ -291,10 +295,15 @@ func (s *Settings) EffectSource(name string) string {
 // HasOtherEffects reports whether the settings name outputs other than topics, with --effects or --calls.
 func (s *Settings) HasOtherEffects() bool { return len(s.Effects)+len(s.Calls) > 0 }
 
-// OutputNames returns the names of all outputs of the program under test: the topics, then those of --effects, then
-// those of --calls. A run's yields have the same order.
+// NamedTopics returns the outputs of s.Outputs that are not inferred.
+func (s *Settings) NamedTopics() []string {
+	return slices.DeleteFunc(slices.Clone(s.Outputs), func(topic string) bool { return slices.Contains(s.Inferred, topic) })
+}
+
+// OutputNames returns the names of the outputs that are not inferred: the topics, then those of
+// --effects, then those of --calls.
 func (s *Settings) OutputNames() []string {
-	names := slices.Clone(s.Outputs)
+	names := s.NamedTopics()
 	for i := range s.Effects {
 		names = append(names, s.EffectName(i))
 	}

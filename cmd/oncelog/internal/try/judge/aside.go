@@ -17,6 +17,9 @@ import (
 // program retried the record or only logged it.
 func (e *Observation) excusePutAside(all []Wrong) {
 	for _, topic := range slices.Sorted(maps.Keys(e.Copies)) {
+		if e.isInferred(topic) && topic != e.DeadLetterTopic { // a line in a log is no copy
+			continue
+		}
 		waiting, consumed := e.partCopies(topic)
 		for i := range all {
 			w := &all[i]
@@ -72,16 +75,16 @@ func (e *Observation) copiesOf(key string, records []*kgo.Record) (n int) {
 				values[value] = true
 			}
 		}
-		if n += len(values); len(values) == 0 && e.names(r, key) {
+		if n += len(values); len(values) == 0 && e.Names(r, key) {
 			n++
 		}
 	}
 	return n
 }
 
-// names reports whether the record r mentions key. In the value, a small number counts only in a field that has the key
+// Names reports whether the record r mentions key. In the value, a small number counts only in a field that has the key
 // in every input record.
-func (e *Observation) names(r *kgo.Record, key string) bool {
+func (e *Observation) Names(r *kgo.Record, key string) bool {
 	if story.Mentions(string(r.Key), key) {
 		return true
 	}

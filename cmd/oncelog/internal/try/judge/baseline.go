@@ -15,8 +15,10 @@ func (e *Observation) HarmWithoutFailure(run int) (found []Cause) {
 	for _, topic := range story.Written(e.Story, nil) {
 		name, seen := ReusedSequence, FindReusedSequence(e.Story, topic)
 		if seen == "" && slices.Contains(e.Outputs, topic) {
-			name = "gives-up"
-			_, seen = e.findAbandoned(topic)
+			isInput := func(key string) bool { return len(e.inputsOf(key)) > 0 }
+			if keys, abandoned := e.findAbandoned(topic); !e.isInferred(topic) || slices.ContainsFunc(keys, isInput) {
+				name, seen = "gives-up", abandoned
+			}
 		}
 		if seen != "" {
 			c := e.Explain(name, run)
@@ -79,7 +81,7 @@ func (e *Observation) LastingHarm() []Wrong {
 	}
 	var all []Wrong
 	for _, w := range e.Assess() {
-		harm := Wrong{Effect: w.Effect, Doubled: w.Doubled, Values: w.Values, Calls: w.Calls, Unchanged: w.Unchanged}
+		harm := Wrong{Effect: w.Effect, Doubled: w.Binding().Doubled, Values: w.Values, Calls: w.Calls, Unchanged: w.Unchanged}
 		harm.Lost = slices.DeleteFunc(w.Lost, comesAgain)
 		if !e.Unended {
 			harm.Differs = w.Differs

@@ -31,7 +31,7 @@ func Compare(want, got []Yield) (wrong []Wrong) {
 }
 
 func compareCounts(want, got *Yield) Wrong {
-	w := Wrong{Effect: want.Effect}
+	w := Wrong{Effect: want.Effect, Inferred: want.Inferred}
 	for _, key := range inOrder(want.Counts) {
 		switch n := got.Counts[key]; {
 		case n < want.Counts[key]:
@@ -89,7 +89,9 @@ func (e *Observation) Assess() []Wrong {
 	for i := range all {
 		w := &all[i]
 		w.Calls = slices.Contains(e.Services, w.Effect)
-		e.separateAborted(w)
+		if e.separateAborted(w); w.Inferred {
+			e.limitInferred(w)
+		}
 		e.addCount(w, Lost, w.Lost)
 		e.addCount(w, Doubled, w.Doubled)
 	}

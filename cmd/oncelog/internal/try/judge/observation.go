@@ -6,6 +6,7 @@
 //	initial.go     finds the lost updates and deletions of the rows that --before has left
 //	writes.go      counts the writes to a database, for the losses that its rows cannot show
 //	aggregate.go   finds the outputs in which only the last value of each key counts
+//	inferred.go    limits what counts in the topics beside --effects
 //	aside.go       excuses records that are in another topic; letters.go those with a share group's dead letter
 //	cause.go       finds the mistakes: loss.go, duplicate.go, servicecauses.go (outside Kafka), commits.go and sequence.go
 //	evidence.go    searches the requests for them; traits.go for the program's settings
@@ -30,6 +31,7 @@ type Observation struct {
 	// The program.
 	Topics   int               `json:"topics"`             // number of input topics that get each record
 	Outputs  []string          `json:"outputs,omitempty"`  // topics
+	Inferred []string          `json:"inferred,omitempty"` // those of Outputs that --output does not name beside --effects
 	Services []string          `json:"services,omitempty"` // of --calls
 	Sources  map[string]string `json:"sources,omitempty"`  // each --effects, by its name
 	Ignore   []*regexp.Regexp  `json:"ignore,omitempty"`
@@ -46,6 +48,7 @@ type Observation struct {
 	UsualWrites  map[string]int      `json:"usual_writes,omitempty"`  // see WritesByKey
 	Unstable     map[string][]string `json:"unstable,omitempty"`      // the fields of each output that vary
 	Unordered    []string            `json:"unordered,omitempty"`     // the outputs whose order varies
+	Unjudged     []string            `json:"unjudged,omitempty"`      // the inferred outputs that cannot be compared
 	Aggregates   []string            `json:"aggregates,omitempty"`    // the outputs in which only the last values count
 	Sent         map[string]int      `json:"sent,omitempty"`          // the records of a producer, by key
 	UsualCommits bool                `json:"usual_commits,omitempty"` // it commits offsets
@@ -156,17 +159,22 @@ func onlyDoubled(all []Wrong) (doubled []Wrong) {
 	for _, w := range all {
 		if len(w.Doubled)+len(w.Aborted) > 0 {
 			numbers := slices.DeleteFunc(w.Values, func(v Value) bool { return v.Harm != Doubled })
-			doubled = append(doubled, Wrong{Effect: w.Effect, Doubled: w.Doubled, Aborted: w.Aborted, Values: numbers, Calls: w.Calls})
+			doubled = append(doubled, Wrong{
+				Effect: w.Effect, Doubled: w.Doubled, Aborted: w.Aborted, Values: numbers, Calls: w.Calls, Inferred: w.Inferred,
+			})
 		}
 	}
 	return doubled
 }
 
 // WithResult returns the indexes of the input records that have a result in one of the yields. If a key has fewer results
-// than records, the first records count as those with one.
+// than records, the first records count as those with one. Inferred outputs do not count.
 func (e *Observation) WithResult(yields ...Yield) map[int]bool {
 	has := map[int]bool{}
 	for i := range yields {
+		if yields[i].Inferred {
+			continue
+		}
 		for key, n := range yields[i].Results() {
 			inputs := e.inputsOf(key)
 			for _, at := range inputs[:min(n, len(inputs))] {

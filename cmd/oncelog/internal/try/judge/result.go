@@ -49,6 +49,8 @@ type Yield struct {
 	Changes map[string]int `json:"changes,omitzero"`
 
 	OwnKeys bool `json:"own_keys,omitempty"` // its records name no input record, so they are listed under their own keys
+	// Inferred is set for a topic beside --effects that --output does not name. It has no Values.
+	Inferred bool `json:"inferred,omitempty"`
 	// Last holds the last value of each key of a topic. It is indexed like Values, and omits the entries that equal those.
 	Last values.Texts `json:"last,omitempty"`
 
@@ -101,6 +103,7 @@ type Wrong struct {
 	Aside     []string `json:"put_aside,omitempty"` // keys that are missing, but are in the topic AsideIn
 	AsideIn   string   `json:"put_aside_in,omitempty"`
 	Repeated  bool     `json:"repeated,omitempty"` // a value differs, and the program had a reason to process its record twice
+	Inferred  bool     `json:"inferred,omitempty"` // as in Yield: only Lost breaks a guarantee
 	// Unchanged holds those keys of Lost that have a row which is still as --before left it.
 	Unchanged []string `json:"unchanged,omitempty"`
 	// Steps is what happened to the first record of each harm for which the run shows no cause.

@@ -60,3 +60,19 @@ func (e *Observation) Traits() (t Traits) {
 	add(OutOfOrder, !t.Has(Transacts) && e.writesOutOfOrder())
 	return t
 }
+
+// WeakAcks returns the traits Acks0 and Acks1 for each topic that the run has written to with them.
+func (e *Observation) WeakAcks() map[string]Traits {
+	all := map[string]Traits{}
+	for _, l := range e.lines(func(l *story.Line) bool { return l.API == "Produce" }) {
+		for _, topic := range l.Topics() {
+			switch l.Acks {
+			case 0:
+				all[topic] |= Acks0
+			case 1:
+				all[topic] |= Acks1
+			}
+		}
+	}
+	return all
+}

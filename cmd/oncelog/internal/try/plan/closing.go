@@ -17,6 +17,9 @@ func closingFailures(l *Learned, s *config.Settings, planned []Failure) (all []F
 	writes := slices.DeleteFunc(slices.Clone(l.Steps), func(step story.Step) bool {
 		return step.API != "Produce" || !slices.Contains(s.Outputs, step.Topic) || !getsResponse(&step, l, s)
 	})
+	if at := slices.IndexFunc(writes, func(w story.Step) bool { return !slices.Contains(s.Inferred, w.Topic) }); at > 0 {
+		writes = writes[at:] // A topic of --output comes before one that may hold logs.
+	}
 	if len(writes) > 0 && takesAnyInput(s) {
 		all = append(all, Failure{Act: Backlog, Step: writes[0]})
 	}

@@ -66,6 +66,20 @@ type Learned struct {
 	// Differences found in run 1, which has no failure either. Other runs read these fields after trial.awaitControl.
 	Unstable  map[string][]string `json:"unstable,omitempty"`  // the fields of each output
 	Unordered []string            `json:"unordered,omitempty"` // the outputs with another order
+	Unjudged  []string            `json:"unjudged,omitempty"`  // the inferred outputs whose results vary, or name no certain record
+}
+
+// JudgedYields returns those of l.Yields that get a verdict, the inferred ones last.
+func (l *Learned) JudgedYields() []judge.Yield {
+	var named, inferred []judge.Yield
+	for _, y := range l.Yields {
+		if !y.Inferred {
+			named = append(named, y)
+		} else if !slices.Contains(l.Unjudged, y.Effect) {
+			inferred = append(inferred, y)
+		}
+	}
+	return append(named, inferred...)
 }
 
 // Topics returns the topics that the program under test wrote to in its run without failures.
@@ -93,12 +107,12 @@ func (l *Learned) Commits() bool {
 	return l.Kinds["OffsetCommit"]+l.Kinds["TxnOffsetCommit"]+l.Kinds["ShareAcknowledge"] > 0
 }
 
-// CountOut sets l.Out from l.Yields.
+// CountOut sets l.Out from those of l.Yields that are not inferred.
 func (l *Learned) CountOut() {
 	l.Out = 0
 	for _, y := range l.Yields {
 		for _, n := range y.Results() {
-			if !y.Unchanged {
+			if !y.Unchanged && !y.Inferred {
 				l.Out += n
 			}
 		}

@@ -98,7 +98,6 @@ func TestTheDurationCountsTheRunsThatTookPlace(t *testing.T) {
 
 func TestHarmBesideTheVerdictFailsNoExpectation(t *testing.T) {
 	r, _ := qualified([]story.Line{{API: "Fetch", Parts: orderA}})
-	r.BadRecords = &verdict.BadRecords{Run: 5, Outcome: verdict.BadUnknown}
 	r.Tombstone = &verdict.BadRecords{Run: 6, NullValue: true, Outcome: verdict.BadStops, Lost: []string{"b"}, What: "It stops at null."}
 	r.DuplicateEvent = &verdict.Run{N: 7, Outcome: verdict.Broken, Effects: []judge.Wrong{{Effect: "receipts", Doubled: []string{"a"}}}}
 	r.UpdateHazards()

@@ -25,6 +25,11 @@ func JUnit(r *verdict.Result, w io.Writer, expected verdict.Guarantee) error {
 	if r.DuplicateEvent != nil {
 		root.Suites = append(root.Suites, duplicateEventSuite(r))
 	}
+	if why := r.Unproven(expected); why != "" && expected != "" && r.Fails(expected) == "" {
+		const name = "oncelog try --expect"
+		c := junit.Case{Name: string(expected) + " holds only so far", ClassName: name, Failure: &junit.Message{Message: why}}
+		root.Suites = append(root.Suites, junit.Suite{Name: name, Timestamp: r.Began.Format(junit.Timestamp), Cases: []junit.Case{c}})
+	}
 	return junit.Write(w, root)
 }
 
@@ -47,7 +52,7 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 		}
 		if run.Unconfirmed {
 			c.Skipped = &junit.Message{Message: run.Result()}
-		} else if verdict.Breaks(&wrong, expected) || expected != "" && (run.Stops != nil || run.FailsUnfinished()) {
+		} else if verdict.Breaks(&wrong, expected) || expected != "" && !e.Inferred && (run.Stops != nil || run.FailsUnfinished()) {
 			c.Skipped = nil
 			c.Failure = &junit.Message{Message: c.Output, Text: advice(run, r.Settings.AgainCommand(run.N))}
 		}
@@ -63,13 +68,17 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 	}
 	for _, m := range e.MissingEvidence {
 		c := junit.Case{Name: "missing evidence: " + m.ID, ClassName: name, Skipped: &junit.Message{Message: m.String()}}
-		if m.IsNeededFor(expected) {
+		if m.IsNeededFor(expected) && !e.Inferred {
 			c.Failure, c.Skipped = c.Skipped, nil
 		}
 		suite.Cases = append(suite.Cases, c)
 	}
-	for _, c := range e.Conditions {
-		skip("condition: "+c.ID, c.Text)
+	for _, condition := range e.Conditions {
+		c := junit.Case{Name: "condition: " + condition.ID, ClassName: name, Skipped: &junit.Message{Message: condition.Text}}
+		if condition.ID == e.WeakAcks && e.FailsByAcks(expected) {
+			c.Failure, c.Skipped = c.Skipped, nil
+		}
+		suite.Cases = append(suite.Cases, c)
 	}
 	for _, h := range r.UncheckedHazards {
 		skip("not checked: "+h.ID, h.Text)

@@ -47,7 +47,7 @@ func WritePage(s verdict.Store, r *verdict.Result, n int, again *verdict.Run) (f
 	} else if n > 0 {
 		run = &r.Tried[n-1]
 	}
-	if run == nil || run.Outcome != verdict.Broken {
+	if run == nil || !run.HasHarm() {
 		return "", &NoPageError{"only runs with a loss, a duplicate, a changed value or a stop have one"}
 	}
 	snap, err := verdict.ReadSnapshot(filepath.Join(dir, verdict.SnapshotFile))

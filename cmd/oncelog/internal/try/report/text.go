@@ -104,6 +104,9 @@ func summary(e *verdict.Effect, of int) string {
 	if e.Differs > 0 {
 		parts = append(parts, fmt.Sprintf("a value was not what it is without a failure in %d of %s", e.Differs, runs))
 	}
+	if e.Inferred && e.Lost == 0 {
+		parts = append(parts, "only a loss fails --expect here")
+	}
 	return strings.Join(parts, "; ")
 }
 

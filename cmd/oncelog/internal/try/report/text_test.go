@@ -161,7 +161,8 @@ func TestWhatFailsExpect(t *testing.T) {
 		}
 		for expected, passes := range map[verdict.Guarantee]bool{verdict.AtLeastOnce: c.atLeast, verdict.EffectivelyOnce: c.exactly} {
 			var cases strings.Builder
-			if err := JUnit(r, &cases, expected); err != nil || strings.Contains(cases.String(), "<failure") == passes {
+			isShown := passes && r.Unproven(expected) == ""
+			if err := JUnit(r, &cases, expected); err != nil || strings.Contains(cases.String(), "<failure") == isShown {
 				t.Errorf("%s: JUnit disagrees with the exit code (%v):\n%s", name, err, cases.String())
 			}
 		}

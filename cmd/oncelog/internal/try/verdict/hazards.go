@@ -93,6 +93,9 @@ func (r *Result) Qualify() {
 			if traits.Has(s.trait) {
 				e.Conditions = append(e.Conditions, s.Caveat)
 			}
+			if e.WeakAcks == "" && slices.ContainsFunc(r.Tried, func(one Run) bool { return one.WeakAcks[e.Name].Has(s.trait) }) {
+				e.WeakAcks = s.ID
+			}
 		}
 	}
 	r.listHazards()

@@ -78,6 +78,11 @@ type Effect struct {
 	Cause       string        `json:"cause,omitempty"`               // the name of the first cause, such as "commit-before-work"
 	Causes      []judge.Cause `json:"causes,omitempty"`              // with the advice, the loss first
 
+	// Inferred is set for a topic beside --effects that --output does not name. Only a loss fails --expect there.
+	Inferred bool `json:"inferred,omitempty"`
+	// WeakAcks is the id of the condition acks-0 or acks-1, if that concerns this output.
+	WeakAcks string `json:"weak_acks,omitempty"`
+
 	MissingEvidence []MissingEvidence `json:"missing_evidence,omitempty"` // why a loss or a duplicate is not ruled out
 	MayBeClaimed    bool              `json:"may_be_claimed,omitempty"`   // the records that count as lost may be waiting for a lease
 
@@ -127,6 +132,7 @@ type Run struct {
 	Single    bool                `json:"-"` // a second instance could not run
 	Unstable  map[string][]string `json:"-"` // of the control run, for Learned
 	Unordered []string            `json:"-"`
+	Varying   []judge.Wrong       `json:"-"` // of the control run: how the inferred outputs differ
 	Crowded   bool                `json:"-"` // it failed before its injected failure, during concurrent runs
 	Diverged  bool                `json:"-"` // Missed: it did not get as far as the run that it repeats
 
@@ -140,11 +146,12 @@ type Run struct {
 	LostUnsent  bool                        `json:"-"` // see Observation.LostOnlyUnsent
 	UnsentBatch bool                        `json:"-"` // see Observation.MissesUnsentBatch
 
-	HitLastRecords bool          `json:"-"` // its failure waits for an overtaking commit; see Observation.HitLastRecords
-	Traits         judge.Traits  `json:"-"`
-	BaselineCauses []judge.Cause `json:"-"` // of the control run, for Result
-	Written        []string      `json:"-"` // of the control run: the topics that the program wrote to
-	NeverCommits   bool          `json:"-"` // the program had time to commit offsets, and did not
+	HitLastRecords bool                    `json:"-"` // its failure waits for an overtaking commit; see Observation.HitLastRecords
+	Traits         judge.Traits            `json:"-"`
+	WeakAcks       map[string]judge.Traits `json:"-"` // by topic
+	BaselineCauses []judge.Cause           `json:"-"` // of the control run, for Result
+	Written        []string                `json:"-"` // of the control run: the topics that the program wrote to
+	NeverCommits   bool                    `json:"-"` // the program had time to commit offsets, and did not
 }
 
 // An Outcome classifies a run. Only runs that kept or broke the guarantee count as evidence.
@@ -152,7 +159,7 @@ type Outcome string
 
 // The outcomes.
 const (
-	Kept    Outcome = "kept"    // every record had its results exactly once
+	Kept    Outcome = "kept"    // every record had its results exactly once; in an inferred output, at least once
 	Broken  Outcome = "broken"  // records were lost or duplicated, a value differs, or the program stops
 	Missed  Outcome = "missed"  // the program did not reach the step, or the situation of the failure did not occur
 	Crashed Outcome = "crashed" // the program failed for a reason of its own

@@ -32,7 +32,7 @@ func Alike(a, b []judge.Wrong) bool {
 	return slices.ContainsFunc(a, func(x judge.Wrong) bool {
 		return slices.ContainsFunc(b, func(y judge.Wrong) bool {
 			both := func(x, y []string) bool { return len(x) > 0 && len(y) > 0 }
-			return x.Effect == y.Effect && (both(x.Lost, y.Lost) || both(x.Doubled, y.Doubled) || both(x.Differs, y.Differs) ||
+			return x.Effect == y.Effect && (both(x.Lost, y.Lost) || both(x.Binding().Doubled, y.Doubled) || both(x.Differs, y.Differs) ||
 				both(x.Aborted, y.Aborted))
 		})
 	})
@@ -43,7 +43,7 @@ func Alike(a, b []judge.Wrong) bool {
 func Tally(want []judge.Yield, runs []Run) (effects []Effect, judged int) {
 	for i := range want {
 		if !want[i].IsEmpty() {
-			effects = append(effects, Effect{Name: want[i].Effect})
+			effects = append(effects, Effect{Name: want[i].Effect, Inferred: want[i].Inferred})
 		}
 	}
 	for i := range runs {
@@ -248,15 +248,21 @@ func (r *Result) HasTooFewRuns() bool {
 // Apply stores in r what went wrong according to e. A loss, a duplicate, a changed value or a stop makes r Broken.
 func (r *Run) Apply(e *judge.Observation) {
 	r.Stops, r.Traits, r.Changes = e.Stop, e.Traits(), changesIn(e.Story)
+	r.WeakAcks = e.WeakAcks()
 	r.noteSituations(e)
 	if e.Control {
 		r.BaselineCauses = e.HarmWithoutFailure(r.N)
 	}
 	r.Effects, r.Causes = e.Judge(r.N)
 	r.LostUnsent = e.LostOnlyUnsent(r.Effects)
-	if r.Stops != nil || slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool { return w.Broken() || len(w.Differs) > 0 }) {
+	if r.Stops != nil || slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool { return w.Binding().Broken() || len(w.Differs) > 0 }) {
 		r.Outcome = Broken
 	}
+}
+
+// HasHarm reports whether the run is Broken, or has duplicates in an inferred output.
+func (r *Run) HasHarm() bool {
+	return r.Outcome == Broken || r.Outcome == Kept && slices.ContainsFunc(r.Effects, judge.Wrong.Broken)
 }
 
 // HasLoss reports whether the run lost records.

@@ -64,9 +64,9 @@ func (r *Result) NeverTried() (text string) {
 // Result returns a short description of the run's outcome.
 func (r *Run) Result() string {
 	var all []string
-	switch r.Outcome {
-	case Broken:
-	case Kept:
+	switch {
+	case r.HasHarm():
+	case r.Outcome == Kept:
 		all = append(all, "every record once")
 	default:
 		return "not judged: " + r.Problem

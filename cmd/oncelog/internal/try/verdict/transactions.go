@@ -57,7 +57,7 @@ const Settled = "the verdict could not get worse"
 // whyEnded returns why r.Tried lacks the last runs of the plan.
 func (r *Result) whyEnded() string {
 	var now Result
-	now.Effects, _ = Tally(r.Learned.Yields, r.Tried)
+	now.Effects, _ = Tally(r.Learned.JudgedYields(), r.Tried)
 	switch {
 	case r.Interrupted():
 		return "the try was interrupted"
@@ -75,7 +75,7 @@ func (r *Result) ownHarms(run *Run) (all []string) {
 			!slices.ContainsFunc(r.Tried, func(other Run) bool { return !other.Failure.Kind().Transactional && shows(other) })
 	}
 	for _, w := range run.Effects {
-		for _, harm := range []judge.Wrong{{Aborted: w.Aborted}, {Lost: w.Lost}, {Doubled: w.Doubled}, {Differs: w.Differs}} {
+		for _, harm := range []judge.Wrong{{Aborted: w.Aborted}, {Lost: w.Lost}, {Doubled: w.Binding().Doubled}, {Differs: w.Differs}} {
 			harm.Effect = w.Effect
 			if Breaks(&harm, EffectivelyOnce) && isNew(func(other Run) bool { return Alike(other.Effects, []judge.Wrong{harm}) }) {
 				all = append(all, w.String())

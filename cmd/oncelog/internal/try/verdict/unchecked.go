@@ -124,6 +124,10 @@ func (r *Result) setupGaps() (all []gap) {
 			all = append(all, gap{"the topic " + topic + " (--output)",
 				fmt.Sprintf("The program also writes to the topic %s. To judge it, add --output %[1]s.", topic)})
 		}
+		if slices.Contains(l.Unjudged, topic) {
+			all = append(all, gap{"the topic " + topic + " (its records vary)", fmt.Sprintf("The topic %s has no verdict, because its "+
+				"records vary even without a failure, or name no certain input record. If it holds results, add --output %[1]s.", topic)})
+		}
 	}
 	for _, name := range s.Uses {
 		switch {
@@ -220,10 +224,13 @@ func (r *Result) outageGaps() (all []gap) {
 
 // valueGaps returns the outputs whose values were not all compared.
 func (r *Result) valueGaps() (all []gap) {
-	for i := range r.Learned.Yields {
-		y := &r.Learned.Yields[i]
-		if text := uncompared(&r.Settings, y, &r.Learned); text != "" {
-			all = append(all, gap{"some values in " + phrase.Shorten(y.Effect, judge.MaxName), text})
+	for _, y := range r.Learned.JudgedYields() {
+		brief := "some values in " + phrase.Shorten(y.Effect, judge.MaxName)
+		if y.Inferred {
+			brief = "the values in " + y.Effect + " (--output)"
+		}
+		if text := uncompared(&r.Settings, &y, &r.Learned); text != "" {
+			all = append(all, gap{brief, text})
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,6 +23,10 @@ func (r *Result) Fails(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		switch {
+		case e.Inferred && e.Lost > 0 && expected.forbids(judge.Lost):
+			return fmt.Sprintf("%s loses records in run %d, but --expect is %s", e.Name, e.LostRun, expected)
+		case e.Inferred:
+			continue
 		case e.Guarantee == None && expected != None:
 			return fmt.Sprintf("%s has no guarantee, but --expect is %s", e.Name, expected)
 		case e.Guarantee != "" && !e.Guarantee.Keeps(expected):
@@ -35,6 +40,10 @@ func (r *Result) Fails(expected Guarantee) string {
 		if why := e.failsWithoutGuarantee(expected); why != "" {
 			return why
 		}
+		if e.FailsByAcks(expected) {
+			return fmt.Sprintf("%s is written with %s, which can lose records, but --expect is %s. Set acks=all",
+				e.Name, strings.Replace(e.WeakAcks, "-", "=", 1), expected)
+		}
 	}
 	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.FailsUnfinished() && !one.Beside }); at >= 0 {
 		return fmt.Sprintf("run %d could not be judged after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
@@ -46,6 +55,11 @@ func (r *Result) Fails(expected Guarantee) string {
 		return fmt.Sprintf("good records were not processed because of bad ones, but --expect is %s", expected)
 	}
 	return ""
+}
+
+// FailsByAcks reports whether the acks with which the topic e is written rule out the expected guarantee.
+func (e *Effect) FailsByAcks(expected Guarantee) bool {
+	return e.WeakAcks != "" && !e.Inferred && expected.forbids(judge.Lost)
 }
 
 // RejectBaseline stores the causes of losses in a run without a failure, and returns them as an error, or nil if there are none.
@@ -65,8 +79,9 @@ func (r *Result) Admits(w *judge.Wrong) bool {
 	})
 }
 
-// Unproven returns a sentence on why the expected guarantee is not proven, because untried failures could still break
-// it, a wait was cut short, or a value differs. It returns "" otherwise.
+// Unproven returns sentences on why the expected guarantee, which Fails has accepted, holds only so
+// far: a value differs, untried failures could still break it, a wait was cut short, or the run with
+// bad records was not judged. It returns "" if the guarantee was shown.
 func (r *Result) Unproven(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
@@ -74,13 +89,29 @@ func (r *Result) Unproven(expected Guarantee) string {
 			return fmt.Sprintf("%s differs in run %d, where a record was delivered again. If the value may change, use --ignore.",
 				e.Name, e.DiffersRun)
 		}
-		if !slices.ContainsFunc(e.Open, expected.forbids) {
+		if e.Inferred || !slices.ContainsFunc(e.Open, expected.forbids) {
 			continue
 		}
 		if gaps := r.timerGaps(); len(gaps) > 0 && expected.forbids(judge.Lost) {
 			return gaps[0].text
 		}
-		return r.Shortfall()
+		return r.Shortfall() + cmp.Or(r.HowToTryMore(), " The notes name the reason. If a run has missed its failure, run the try again.")
+	}
+	if bad := r.BadRecords; bad != nil && bad.Outcome == BadUnknown && expected.forbids(judge.Lost) {
+		return "The run with bad records was not judged. " + bad.What
+	}
+	return ""
+}
+
+// HowToTryMore returns a sentence, with a leading space, if the user's limits have ended the try early, or else "".
+func (r *Result) HowToTryMore() string {
+	switch {
+	case r.Interrupted():
+		return " Let the try run to its end."
+	case r.OutOfTime:
+		return " Allow more time with --budget."
+	case r.Settings.Runs > 0 && r.Settings.Runs < r.Planned:
+		return " Raise --runs, or leave it out."
 	}
 	return ""
 }
@@ -92,6 +123,9 @@ func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
 	switch {
 	case y.IsEmpty():
 		return ""
+	case y.Inferred:
+		return fmt.Sprintf("The results in %s were only counted, and only their loss fails --expect. "+
+			"To judge that topic in full, add --output %s.", name, y.Effect)
 	case l.Places[y.Effect].Many:
 		return fmt.Sprintf("The records in %s were only counted, because a result holds several of them.", name)
 	case y.Values == nil:
@@ -109,7 +143,7 @@ func uncompared(s *config.Settings, y *judge.Yield, l *plan.Learned) string {
 // Breaks reports whether the deviations in w violate the expected guarantee.
 func Breaks(w *judge.Wrong, expected Guarantee) bool {
 	switch {
-	case len(w.Lost) > 0 && expected.forbids(judge.Lost), len(w.Doubled) > 0 && expected.forbids(judge.Doubled):
+	case len(w.Lost) > 0 && expected.forbids(judge.Lost), len(w.Binding().Doubled) > 0 && expected.forbids(judge.Doubled):
 		return true
 	case len(w.Aborted) > 0:
 		return expected != "" && expected != None
