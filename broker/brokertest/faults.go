@@ -3,6 +3,7 @@ package brokertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/internal/strictmode/unready"
@@ -24,8 +26,9 @@ import (
 const faultTime = 30 * time.Second
 
 // Fault injects a fault into the requests of clients until the test t ends, such as "lose-response api=Produce
-// topic=receipts". It fails the test if the fault has not happened by then. It also affects clients that are connected
-// already and, in a cluster, the requests to all brokers. A reset removes the rule.
+// topic=receipts". It fails the test if the fault has not happened by then, or has missed the
+// service. It also affects clients that are connected already and, in a cluster, the requests to
+// all brokers. A reset removes the rule.
 //
 // It takes the rules for requests in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md, and
 // bump-epoch, expire, hold-markers and hold-coordinator. For the faults of brokers, see [Cluster.Fault].
@@ -42,10 +45,9 @@ func (s *Server) Fault(t testing.TB, rule string) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(context.Background(), faultTime)
 		defer cancel()
-		if err := s.faults.rules.Finish(ctx, id); err != nil {
+		if err := s.faults.finish(ctx, id); err != nil {
 			t.Error(err)
-		}
-		if note := commits.Of(&s.faults.rules).Targets.End(id); note != "" {
+		} else if note := commits.Of(&s.faults.rules).Targets.Note(id); note != "" {
 			notesTo(t)(note)
 		}
 	})
@@ -109,6 +111,20 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 		return id, err
 	}
 	return id, f.rules.Wait(ctx, id, 1)
+}
+
+// finish ends the rule id with its test, and returns an error if it has tested nothing.
+func (f *faults) finish(ctx context.Context, id string) error {
+	isReachable := f.brokers.rig.Healthy() != nil // otherwise a client may have tried in vain
+	if err := f.rules.Finish(ctx, id); err != nil {
+		return err
+	}
+	for _, hit := range f.rules.Hits(id) {
+		if hit.Act.BreaksBroker() && !f.used.Load() && (isReachable || !rig.IsOutage(hit.Act)) {
+			return fmt.Errorf("the fault %q has tested nothing: %s", hit.Rule, commits.NoClient)
+		}
+	}
+	return nil
 }
 
 // open starts the proxy, unless a parallel test is faster.

@@ -335,6 +335,23 @@ func TestAKillWithoutClientsHasANote(t *testing.T) {
 	}
 }
 
+func TestARuleThatBreaksABrokerWithoutClientsFails(t *testing.T) {
+	for _, rule := range []string{"kill node=2", "pause node=2", "isolate node=2", "slow-disk node=2 by=1ms"} {
+		for _, connects := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				c := brokertest.StartCluster(t, 3, brokertest.Options{})
+				if connects {
+					connectOnce(t, c)
+				}
+				failure := addRule(t, c.Servers[0], rule)()
+				if (failure == "") != connects || !connects && !strings.Contains(failure, "no client has ever connected") {
+					t.Errorf("%s, a client connects: %v; the rule ends with %q", rule, connects, failure)
+				}
+			})
+		}
+	}
+}
+
 // A loggingTest passes the log of a test to a logger.
 type loggingTest struct {
 	testing.TB

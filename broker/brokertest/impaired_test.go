@@ -280,6 +280,7 @@ func TestARuleLeavesTheTestsOwnDiskFaults(t *testing.T) {
 func TestAKilledBrokerRestartsOnItsWipedDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
+		connectOnce(t, c)
 		end := addRule(t, c.Servers[0], "kill node=1")
 		c.Wipe(1)
 		_, before := c.Faults(1).Stat("data")

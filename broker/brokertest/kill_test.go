@@ -39,9 +39,17 @@ func withVirtualCluster(t *testing.T, name string, n int, test func(*testing.T, 
 		synctest.Test(t, func(t *testing.T) {
 			c := brokertest.StartCluster(t, n, brokertest.Options{Topics: withOrders})
 			mustSucceed(t, c.SendRecords(t.Context(), "orders", brokertest.Record{Value: []byte("a"), Partition: new(int32)}))
+			connectOnce(t, c)
 			test(t, c)
 		})
 	})
+}
+
+// connectOnce lets a client connect to c, without which a fault of a broker fails its test.
+func connectOnce(t *testing.T, c *brokertest.Cluster) {
+	client := ordersClient(t, c.Servers[0], nil)
+	defer client.Close()
+	mustSucceed(t, client.Ping(t.Context()))
 }
 
 func TestKillHitsTheBrokerThatItsRuleNames(t *testing.T) {

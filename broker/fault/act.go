@@ -92,11 +92,14 @@ var kinds = map[Act]actKind{
 // Apart reports whether the fault action a affects brokers or transactions, as kill does, rather than a request in transit.
 func (a Act) Apart() bool { return kinds[a].apart }
 
+// BreaksBroker reports whether the fault action a affects a broker or its disk. Such a fault has
+// happened as soon as it begins, whether or not a client meets it.
+func (a Act) BreaksBroker() bool {
+	return slices.Contains([]Act{Kill, Pause, Isolate, SlowDisk, FailDisk}, a)
+}
+
 // Inside reports whether the fault action a requires access to the internals of an oncelog broker.
 func (a Act) Inside() bool { return kinds[a].inside }
-
-// Name returns a as a string.
-func (a Act) Name() string { return string(a) }
 
 // Saved tries and rules that programs have built may spell LoseAnswer, and the value "response" of
 // Rule.At, like this.

@@ -11,7 +11,8 @@ import (
 )
 
 // Decide counts e in all fault rules that match it, and returns the fault to inject for the first rule that acts on it,
-// or nil. Later rules count the event but do not act on it. The caller carries out the Hit and then calls its Done.
+// or nil. Later rules count the event as a match, and keep their hits for later events. The caller
+// carries out the Hit and then calls its Done.
 func (s *Set) Decide(e Event) *Hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -27,6 +28,7 @@ func (s *Set) Decide(e Event) *Hit {
 		case r.Rule.AtOnce() || !s.isDueLocked(r, &e, state):
 		case hit == nil:
 			hit, state.FailsPartitions = s.hitLocked(r, r.Rule.Match.abridge(e)), r.Rule.failsPartitions(&e)
+			r.countFor(&e).hits++
 			r.noteLeaderless(&e)
 		case state.FailsPartitions && r.Rule.failsPartitions(&e):
 			state.Due = append(state.Due, r.ID)
@@ -45,7 +47,7 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 		return false
 	case at >= 0:
 		state.Due = slices.Delete(state.Due, at, at+1)
-		return true
+		return !r.isSpentFor(e) // another request may have had the last hit meanwhile
 	case state.Stage == decision.Remainder || slices.Contains(state.Counted, r.ID):
 		return false
 	case state.Stage == decision.Arrival && r.Rule.skipsIdle(e, state.Changes):
@@ -58,7 +60,7 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 		// The broker has acquired the records, so the fault would cost them a delivery that the rule does not ask for.
 		if !r.isSpent() {
 			r.missed.acquired = true
-			commits.Of(s).Targets.SeeEscape(commits.Rule{ID: r.ID, Act: string(r.Rule.Act)})
+			commits.Of(s).Targets.SeeEscape(r.ID)
 		}
 		return false
 	}
@@ -79,11 +81,6 @@ func (r *Rule) skipsIdle(e *Event, changes commits.Changes) bool {
 func (r *Rule) lacksPartitions(e *Event) bool {
 	isForPartitions := decision.IsPartitionError(kmsg.Fetch.Int16(), r.Code) && !decision.IsSessionError(e.Key, r.Code)
 	return r.Act == Error && protocol.IsFetch(e.Key) && isForPartitions && len(e.requested()) == 0
-}
-
-// isSpentFor reports whether the rule has acted as often as times= allows on the requests that it counts together with e.
-func (r *activeRule) isSpentFor(e *Event) bool {
-	return r.Rule.Times > 0 && r.isExhausted(r.counts[r.countingKey(e, r.Rule.Per)]+1)
 }
 
 // actsOnResponse reports whether the rule lets the broker execute a request before its fault.

@@ -29,10 +29,11 @@ type Event struct {
 
 	// DigestsWithoutHeaders is for the field of this name in the event of a hit that has Digests. No rule matches it.
 	DigestsWithoutHeaders string `json:"-"`
+	// Member is the ID of the group member that sends the request, or "". No rule matches it.
+	Member string `json:"-"`
 
-	member    string // the ID of the group member that sends it; "" for none
-	byID      bool   // it requests a schema by its ID from a schema registry
-	forgotten int    // the number of parts, at the end, that a Fetch only removes from its session
+	byID      bool // it requests a schema by its ID from a schema registry
+	forgotten int  // the number of parts, at the end, that a Fetch only removes from its session
 
 	//lint:ignore U1000 package decision calls its promoted method
 	decisionHolder
@@ -158,7 +159,7 @@ func (d *description) readFields(v reflect.Value, at *Part) (named bool) {
 				}
 			}
 		case "MemberID":
-			e.member = cmp.Or(e.member, text(f)) // a SyncGroup request goes on to list the other members
+			e.Member = cmp.Or(e.Member, text(f)) // a SyncGroup request goes on to list the other members
 		case "TransactionID", "TransactionalID":
 			if id := text(f); id != "" {
 				e.TransactionalID = id

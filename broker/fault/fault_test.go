@@ -61,7 +61,7 @@ func TestARuleIsReadAsItIsWritten(t *testing.T) {
 		"drop acknowledges=yes topic=t":        "drop topic=t acknowledges=yes times=1",
 		"hold idle=no api=Fetch,Produce":       "hold api=Fetch,Produce idle=no times=1",
 		"lose-response idle=no api=ShareFetch": "lose-response api=ShareFetch idle=no times=1",
-		"drop idle=any":                        "drop times=1",
+		"drop idle=any":                        "drop idle=any times=1",
 		"drop acknowledges=any":                "drop times=1",
 	} {
 		r := parse(t, line)
@@ -222,7 +222,7 @@ func TestARuleCountsWhatItMatches(t *testing.T) {
 		"drop":                                  "1",
 		"drop nth=3 times=2":                    "3 4",
 		"drop nth=6 times=all":                  "6 7",
-		"drop api=Fetch":                        "4",
+		"drop api=Fetch idle=any":               "4",
 		"drop client=app-1 times=all":           "1 3 4 5 7",
 		"drop client=app-* topic=orders nth=2":  "2",
 		"drop topic=orders partition=1 nth=2":   "6",

@@ -1,18 +1,21 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
 
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // Finish ends the rule id at the end of the test that added it. It removes the rule, cuts its delays short, and waits
-// until its faults are over. It returns an error if its fault has not happened as often as the rule says, because
-// the test then has not checked what it was written for. The rule may have been removed before, as a reset does; the
-// error wraps ErrNoRule if the set does not remember it.
+// until its faults are over. It returns an error if its fault has not happened as often as the rule
+// says, or has hit only lookups, idle requests or the writing of the test's input, because the test
+// then has not checked what it was written for. The rule may have been removed before, as a reset
+// does; the error wraps ErrNoRule if the set does not remember it. Finish can be repeated.
 func (s *Set) Finish(ctx context.Context, id string) error {
 	r, wasActive := s.end(id)
 	if r == nil {
@@ -24,7 +27,7 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 		moved := s.changedLocked()
 		s.mu.Unlock()
 		if over {
-			return verdict
+			return cmp.Or(verdict, s.checkTargets(r))
 		}
 		select {
 		case <-moved:
@@ -32,6 +35,14 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 			return fmt.Errorf("the fault %q has not ended yet: %w", r.Rule, ctx.Err())
 		}
 	}
+}
+
+// checkTargets returns an error if the hits of r have missed the service under test.
+func (s *Set) checkTargets(r *activeRule) error {
+	if err := commits.Of(s).Targets.Check(r.ID); err != nil {
+		return fmt.Errorf("the fault %q %w", r.Rule, err)
+	}
+	return nil
 }
 
 // end removes the rule id if it is active, and signals its hits that it is finished. It returns nil if the rule is unknown.
@@ -73,10 +84,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	case !wasActive:
 		reason = "the rule was removed before the test ended. A reset removes all rules, so add the fault after it"
 	case r.Matched > 0:
-		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or an earlier rule took them", r.Matched)
-		if r.Rule.Nth <= 1 {
-			reason += ". To affect the retry after another rule's fault, write nth=2"
-		}
+		reason = fmt.Sprintf("the rule matched %d of the requests, but nth= or chance= selected none, or earlier rules hit them", r.Matched)
 	default:
 		reason = "no request matched the rule. " + r.missed.reason(&r.Rule)
 	}

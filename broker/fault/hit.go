@@ -122,8 +122,8 @@ func (h *Hit) emitEventLocked(outcome string, lasting bool) {
 	if h.Act == Error {
 		e.Code = h.Rule.Code
 		e.Rejected, e.Served = strings.Join(h.Rejected, " "), strings.Join(h.Served, " ")
-		if e.Code == kerr.UnknownMemberID.Code { // the group keeps this member, although its client may give it up
-			e.Member = h.Event.member
+		if e.Code == kerr.UnknownMemberID.Code { // the rule has removed this member
+			e.Member = h.Event.Member
 		}
 	}
 	e.State = string(h.Act)

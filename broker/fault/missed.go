@@ -77,6 +77,7 @@ type misses struct {
 	idleFetch bool                // a fetch differed only because it named no partition
 	idle      bool                // a request matched, but idle=no skipped it
 	acquired  bool                // a ShareFetch matched only when it had acquired its records
+	lookup    bool                // a request matched, but only a rule with api= counts it
 	unfit     bool                // a request matched, but lacked what the fault needs
 	far       bool                // a request of the rule's API differed in several keys
 }
@@ -86,6 +87,10 @@ func (m *misses) see(r *Rule, e *Event) {
 	apis := Match{APIs: r.Match.APIs}
 	isNamed := func(key kmsg.Key) bool { return slices.Contains(r.Match.APIs, key.Int16()) }
 	if decision.Spares(r.Match.Client, e.ClientID) || !apis.Matches(e) && !slices.ContainsFunc(decision.Replaces(e.Key), isNamed) {
+		return
+	}
+	if r.skipsLookup(e.Key) && r.Match.Matches(e) {
+		m.lookup = true
 		return
 	}
 	if r.Match.Matches(e) {
@@ -142,11 +147,15 @@ func (m *misses) reason(r *Rule) string {
 		return "A ShareFetch " + commits.Escaped
 	case m.idle:
 		return fmt.Sprintf("The %ss were idle: they delivered no selected record, and committed no new offset. "+
-			"Check that the test writes its input after the rule, or starts the consumer after it", requests)
+			"Check that the test writes its input after the rule, or starts the consumer after it. "+
+			"To affect idle requests, write idle=any", requests)
 	case m.unfit && (r.Act == Expire || r.Act == BumpEpoch):
 		return fmt.Sprintf("The %ss had no transactional id", requests)
 	case m.unfit && r.Act == UnknownID:
 		return "No request asked for a schema by its id, and clients keep the schemas that they have read"
+	case m.lookup:
+		return "A rule without api= skips Metadata and ApiVersions requests, and only those fit its keys. " +
+			"To affect them, write api=Metadata or api=ApiVersions"
 	case len(m.near) > 0 && m.idleFetch:
 		return m.nearText() + ". " + idle
 	case len(m.near) > 0:

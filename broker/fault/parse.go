@@ -2,7 +2,6 @@ package fault
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/decision"
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/textfile"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // Limits on rules.
@@ -224,7 +224,17 @@ func build(act Act, pairs [][2]string) (Rule, error) {
 	if r.Chance > 0 && !given["times"] {
 		r.Times = 0
 	}
+	if !given["idle"] && r.skipsIdleByDefault() {
+		r.Idle = "no"
+	}
 	return r, r.checkRequired(given)
+}
+
+// skipsIdleByDefault reports whether the rule gets idle=no unless it has that key. An error or a
+// closed connection disturbs an idle fetch as much as any other, and so does a fault of a broker.
+func (r *Rule) skipsIdleByDefault() bool {
+	disturbsIdleFetch := (r.Act == Error || r.Act == Close) && slices.ContainsFunc(r.Match.APIs, protocol.IsFetch)
+	return r.canBeUsedUp() && !r.Act.Apart() && !disturbsIdleFetch && r.checkSkipsIdle() == nil
 }
 
 func (r *Rule) set(name, value string) error {
@@ -258,7 +268,10 @@ var immediateKeys = []string{"topic", "partition", "txid", "node"}
 // checkRequired returns an error if the rule lacks a key that its action requires, or has keys that do not fit
 // together. given is the set of keys in the rule's text. It also sets the default timeout of Reorder.
 func (r *Rule) checkRequired(given map[string]bool) error {
-	if err := cmp.Or(r.checkRegistry(), r.checkIdle()); err != nil {
+	if err := r.checkRegistry(); err != nil {
+		return err
+	}
+	if err := r.checkSkipsIdle(); err != nil && r.Idle == "no" {
 		return err
 	}
 	if r.AtOnce() {
@@ -287,10 +300,9 @@ func (r *Rule) checkRequired(given map[string]bool) error {
 	return nil
 }
 
-// checkIdle returns an error if the rule has idle=no, but cannot skip idle requests.
-func (r *Rule) checkIdle() error {
+// checkSkipsIdle returns an error if the rule cannot skip idle requests.
+func (r *Rule) checkSkipsIdle() error {
 	switch {
-	case r.Idle != "no":
 	case !slices.ContainsFunc(r.Match.APIs, decision.CanBeIdle):
 		return errors.New("idle=no needs api= with Fetch, ShareFetch or OffsetCommit, because no other request can be idle")
 	case slices.Contains(r.Match.APIs, kmsg.ShareFetch.Int16()) && !r.actsOnResponse():

@@ -19,12 +19,13 @@ type Rule struct {
 	Act   Act
 	Match Match
 	// Idle is "no" if the rule skips a fetch without selected records, and an OffsetCommit that changes no selected offset.
-	// Only package proxy can tell those from other requests.
+	// Only package proxy can tell those from other requests. Parse sets it for most rules that they
+	// could use up. It is "any" if the rule is meant for such requests too.
 	Idle string
 
-	// The matching events are counted separately for each value of Per. The rule acts on Times of them, starting at the
-	// Nth, or on all from there if Times is 0. If Chance is above 0, it acts on only that fraction of them, chosen
-	// deterministically from Seed and the event.
+	// The matching events and the hits are counted separately for each value of Per. The rule is due
+	// from the Nth event on until it has had Times hits, or for good if Times is 0. If Chance is above
+	// 0, it acts on only that fraction of the events, chosen deterministically from Seed and the event.
 	Nth, Times int64
 	Per        string
 	Chance     float64
@@ -46,7 +47,7 @@ func (r *Rule) AtOnce() bool { return r.Act.Apart() && len(r.Match.APIs) == 0 }
 // canAffect reports whether the request e names what the rule's fault needs.
 func (r *Rule) canAffect(e *Event) bool {
 	switch {
-	case decision.Spares(r.Match.Client, e.ClientID):
+	case decision.Spares(r.Match.Client, e.ClientID), r.skipsLookup(e.Key):
 		return false
 	case r.Act == UnknownID:
 		return e.byID
@@ -57,6 +58,16 @@ func (r *Rule) canAffect(e *Event) bool {
 	}
 	return true
 }
+
+// skipsLookup reports whether the rule ignores requests with this API key because a client sends
+// them before its work, so that they would use the rule up.
+func (r *Rule) skipsLookup(key int16) bool {
+	return len(r.Match.APIs) == 0 && r.canBeUsedUp() && decision.IsLookup(key)
+}
+
+// canBeUsedUp reports whether requests that do not matter could take the hits of the rule. A test
+// steps through the requests of Hold by itself.
+func (r *Rule) canBeUsedUp() bool { return r.Times > 0 && r.Act != Hold }
 
 // A Match holds the conditions that an event must meet. An empty field matches everything.
 type Match struct {
@@ -169,7 +180,7 @@ var keys = [...]key{
 	numberKey("seq", func(r *Rule) **int32 { return &r.Match.Sequence }),
 	numberKey("node", func(r *Rule) **int32 { return &r.Match.Node }),
 	choiceKey("acknowledges", true, func(r *Rule) *string { return &r.Match.Acknowledges }, "any", "yes"),
-	choiceKey("idle", true, func(r *Rule) *string { return &r.Idle }, "any", "no"),
+	valueKey("idle", true, "any or no", func(r *Rule) *string { return &r.Idle }, "", parseIdle),
 	countKey("nth", true, func(r *Rule) *int64 { return &r.Nth }),
 	{"times", true, "a number from 1 on, or all", (*Rule).setTimes, (*Rule).times},
 	choiceKey("per", true, func(r *Rule) *string { return &r.Per }, "all", "client", "connection", "group", "partition", "pid", "txid"),
@@ -253,6 +264,8 @@ func parseAt(text string) (string, bool) {
 	}
 	return text, text == "request" || text == "response"
 }
+
+func parseIdle(text string) (string, bool) { return text, text == "any" || text == "no" }
 
 func parseChance(text string) (float64, bool) {
 	share, err := strconv.ParseFloat(text, 64)

@@ -2,14 +2,10 @@ package fault
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/fnv"
-	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,8 +21,6 @@ const (
 	maxHits = 1024
 	// maxParts limits the parts and the groups of its event that a hit keeps.
 	maxParts = 16
-	// maxCounted limits the per= values that a rule counts separately; all others share one count.
-	maxCounted = 4096
 )
 
 // A Set holds the active rules. It is safe for concurrent use, and the zero value is empty.
@@ -52,15 +46,15 @@ type commitsHolder = commits.Holder
 // An activeRule is a rule of a Set with its counters. Set.mu guards it.
 type activeRule struct {
 	Standing
-	counts map[string]int64
-	missed misses          // the requests before its first match
-	undone int64           // hits that are not done yet
-	failed int64           // hits whose fault did not happen
-	reason string          // the outcome of the last of those
-	gone   chan struct{}   // closed when the rule is removed
-	ended  chan struct{}   // closed by Finish and End
-	behind int             // requests that it has held back, and that the broker has not executed yet
-	last   []chan struct{} // one for each lasting hit, the oldest first; closed to end it
+	counts map[string]*count // by the key of per=
+	missed misses            // the requests before its first match
+	undone int64             // hits that are not done yet
+	failed int64             // hits whose fault did not happen
+	reason string            // the outcome of the last of those
+	gone   chan struct{}     // closed when the rule is removed
+	ended  chan struct{}     // closed by Finish and End
+	behind int               // requests that it has held back, and that the broker has not executed yet
+	last   []chan struct{}   // one for each lasting hit, the oldest first; closed to end it
 
 	leaderless map[string]bool // by client id; see noteLeaderless
 }
@@ -68,13 +62,6 @@ type activeRule struct {
 // isFinished reports whether the fault rule will not act again, and all faults that it has triggered are carried out and over.
 func (r *activeRule) isFinished() bool {
 	return r.undone == 0 && r.Lasting == 0 && (r.Rule.AtOnce() || r.isSpent())
-}
-
-// isSpent reports whether the fault rule has acted as often as its times= option allows, and so acts on no later
-// request. A rule that counts separately with per= is never spent, because a new client or partition may always appear.
-func (r *activeRule) isSpent() bool {
-	together := r.Rule.Per == "" || r.Rule.Per == "all"
-	return together && r.Rule.Times > 0 && r.isExhausted(r.counts[""]+1)
 }
 
 // A Standing is the status of an active rule.
@@ -150,7 +137,7 @@ func (s *Set) Add(r Rule) (string, error) {
 	s.nextID++
 	id := strconv.Itoa(s.nextID)
 	standing := Standing{ID: id, Rule: r, Line: r.String(), Does: r.Sentence()}
-	one := &activeRule{Standing: standing, counts: map[string]int64{}, gone: make(chan struct{}), ended: make(chan struct{})}
+	one := &activeRule{Standing: standing, counts: map[string]*count{}, gone: make(chan struct{}), ended: make(chan struct{})}
 	one.leaderless = map[string]bool{}
 	s.rules = append(s.rules, one)
 	if r.AtOnce() {
@@ -214,6 +201,7 @@ func (s *Set) removeLocked(at int) {
 	close(s.rules[at].gone)
 	commits.Of(s).Retire(s.rules[at].ID)
 	if len(s.removed) == MaxRules {
+		commits.Of(s).Targets.Forget(s.removed[0].ID)
 		s.removed = slices.Delete(s.removed, 0, 1)
 	}
 	s.removed = append(s.removed, s.rules[at])
@@ -346,67 +334,4 @@ func (s *Set) signalChangeLocked() {
 		close(s.moved)
 		s.moved = nil
 	}
-}
-
-// countMatch counts an event that matches the rule, and reports whether the rule acts on it, according to nth=, times= and chance=.
-func (r *activeRule) countMatch(e *Event) bool {
-	n := r.count(r.countingKey(e, r.Rule.Per))
-	if n < r.Rule.Nth || r.Rule.Times > 0 && r.isExhausted(n) {
-		return false
-	}
-	if r.Rule.Chance == 0 {
-		return true
-	}
-	// Use the event's number within its own client, so that the interleaving of clients does not matter.
-	key := r.countingKey(e, "each")
-	return randomShare(r.Rule.Seed, key, r.count("each "+key)) < r.Rule.Chance
-}
-
-// isExhausted reports whether the nth matching event comes after the last one that the rule's nth= and times= cover.
-func (r *activeRule) isExhausted(n int64) bool { return n-r.Rule.Nth >= r.Rule.Times }
-
-func (r *activeRule) count(key string) int64 {
-	if _, known := r.counts[key]; !known && len(r.counts) >= maxCounted {
-		key = "all others"
-	}
-	r.counts[key]++
-	return r.counts[key]
-}
-
-// countingKey returns the key under which e is counted for the per= value per, such as its client ID. Events with the
-// same key share a counter.
-func (r *activeRule) countingKey(e *Event, per string) string {
-	switch per {
-	case "client":
-		return e.ClientID
-	case "connection":
-		return strconv.FormatInt(e.Conn, 10)
-	case "group":
-		return strings.Join(e.Groups, " ")
-	case "partition":
-		if p := r.Rule.Match.part(e); p != nil {
-			return fmt.Sprint(p.Topic, "-", p.Partition)
-		}
-	case "pid":
-		return strconv.FormatInt(e.ProducerID, 10)
-	case "txid":
-		return e.TransactionalID
-	case "each":
-		return fmt.Sprintf("%d %q %q %q %s", e.Key, e.ClientID, e.Groups, e.TransactionalID, r.countingKey(e, "partition"))
-	}
-	return ""
-}
-
-// randomShare returns a pseudo-random number in [0, 1) that depends only on its arguments.
-func randomShare(seed uint64, key string, n int64) float64 {
-	h := fnv.New64a()
-	var numbers [16]byte
-	binary.BigEndian.PutUint64(numbers[:], seed)
-	binary.BigEndian.PutUint64(numbers[8:], uint64(n))
-	_, _ = h.Write(numbers[:]) // a hash never fails
-	_, _ = h.Write([]byte(key))
-	x := h.Sum64() // FNV's high bits are poor: SplitMix64's finisher
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return float64((x^x>>31)>>11) / math.Exp2(53)
 }

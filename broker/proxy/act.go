@@ -199,8 +199,9 @@ func (o *reorderWait) isOvertakenBy(e *exchange) bool {
 	matches := func(event *fault.Event) bool {
 		return event != nil && event.Conn != o.conn && match.Matches(event) && !decision.Spares(match.Client, event.ClientID)
 	}
-	isSkipped := o.rule.Idle == "no" && decision.CanBeIdle(e.request.Key) && e.changesFor(match) == 0
-	return matches(e.event) && !isSkipped || matches(e.delivery.event)
+	skipsIdle := o.rule.Idle == "no" && decision.CanBeIdle(e.request.Key) && e.changesFor(match) == 0
+	skipsLookup := len(match.APIs) == 0 && o.rule.Times > 0 && decision.IsLookup(e.request.Key)
+	return matches(e.event) && !skipsIdle && !skipsLookup || matches(e.delivery.event)
 }
 
 // duplicate forwards a request and keeps its frame, so that it is sent again after the response, or right away if
@@ -316,6 +317,7 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		e.takeHit().Fail(err)
 		return s.forward(ctx, e, frame, true)
 	}
+	e.removal = s.p.removeMember(ctx, e.hit, nil)
 	return s.enqueue(ctx, e)
 }
 

@@ -107,18 +107,13 @@ func (p *Proxy) bumpEpoch(ctx context.Context, txid string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, bumpTime)
 	defer cancel()
-	find := kmsg.NewPtrFindCoordinatorRequest()
-	find.Version, find.CoordinatorKey, find.CoordinatorType = 3, txid, 1
 	initialise := kmsg.NewPtrInitProducerIDRequest()
 	initialise.Version, initialise.TransactionalID, initialise.TransactionTimeoutMillis = 3, &txid, int32(time.Minute.Milliseconds())
 	for {
-		at, err := send[*kmsg.FindCoordinatorResponse](ctx, p, "", find)
-		if err == nil {
-			err = kerr.ErrorForCode(at.ErrorCode)
-		}
+		coordinator, err := p.findCoordinator(ctx, transactionCoordinator, txid)
 		var given *kmsg.InitProducerIDResponse
 		if err == nil {
-			given, err = send[*kmsg.InitProducerIDResponse](ctx, p, net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port))), initialise)
+			given, err = send[*kmsg.InitProducerIDResponse](ctx, p, coordinator, initialise)
 		}
 		if err == nil {
 			err = kerr.ErrorForCode(given.ErrorCode)
@@ -140,6 +135,19 @@ const (
 	bumpTime  = 30 * time.Second
 	bumpPause = 20 * time.Millisecond
 )
+
+// The types of coordinators in a FindCoordinator request.
+const groupCoordinator, transactionCoordinator = 0, 1
+
+// findCoordinator returns the address of the coordinator of a group or a transactional id.
+func (p *Proxy) findCoordinator(ctx context.Context, kind int8, key string) (address string, err error) {
+	find := &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: key, CoordinatorType: kind}
+	at, err := send[*kmsg.FindCoordinatorResponse](ctx, p, "", find)
+	if err != nil {
+		return "", err
+	}
+	return net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port))), kerr.ErrorForCode(at.ErrorCode)
+}
 
 // send sends the proxy's own request on a new connection to the broker at address, or to any broker if address is "",
 // and returns the response.

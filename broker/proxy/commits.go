@@ -56,6 +56,7 @@ func (p *Proxy) beginCommit(e *exchange, message kmsg.Request) *commits.Attempt 
 	if e.hit != nil {
 		r.Rule = commits.Rule{ID: e.hit.RuleID, Act: string(e.hit.Act)}
 		r.Delayed = slices.Contains(delayingActs, e.hit.Act)
+		r.Member = r.Member && !removesMember(e.hit) // an empty group then does not show that the client has ended
 	}
 	return tracker.Begin(r)
 }

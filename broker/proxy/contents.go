@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// This file finds out whether a request is idle, for rules with idle=no and for the note on a rule that has hit only idle requests.
+// This file finds out whether a request is idle, for rules with idle=no and for the verdict on a rule that has hit only idle requests.
 
 // findChanges sets the partitions in which the decoded request of e changes an offset or acknowledges records.
 func (p *Proxy) findChanges(e *exchange, request kmsg.Request) {
@@ -87,6 +87,8 @@ func (e *exchange) changesFor(match *fault.Match) commits.Content {
 func (e *exchange) contentOf(hit *fault.Hit) commits.Content {
 	rule, key := &hit.Rule, kmsg.Key(e.request.Key)
 	switch {
+	case rule.Idle == "any":
+		return commits.Work
 	case key == kmsg.OffsetCommit:
 		content := cmp.Or(e.changesFor(&rule.Match), commits.SameOffsets)
 		if content == commits.FirstCommit && rule.Idle != "no" { // only that key promises a new offset

@@ -106,7 +106,7 @@ func TestAnEarlierFaultDoesNotShieldAWaitingFetch(t *testing.T) {
 	for _, earlier := range []string{"delay for=1ms", "delay for=1ms at=response", "duplicate"} {
 		for form, want := range map[string]string{"hold": gotNothing, "drop": gotClosed, "error code=29": gotError} {
 			inShop(t, earlier+", "+form, func(s *shop, conn *rawConn) {
-				first := s.rule(earlier + " api=Fetch")
+				first := s.rule(earlier + " api=Fetch idle=any")
 				conn.start(s.fetching(orders))
 				pass(time.Second)
 				second := s.rule(form + " api=Fetch topic=orders")

@@ -116,13 +116,6 @@ func (c effectCase) effect() effect {
 	return want
 }
 
-// mayMiss reports whether the fault hits a Fetch whose records the proxy does not see in time, so that the rule gets a note.
-func (c effectCase) mayMiss() bool {
-	atArrival := !c.skipsIdle && (c.client == starting || c.client == idleSession && !c.selectsPartition())
-	isUnseen := c.is(fault.Drop) || effects[c.form].forwarded == event.Delayed || c.form == "close" && c.key == "topic"
-	return c.api == kmsg.Fetch && atArrival && isUnseen
-}
-
 // stores returns how often the request must have taken effect in p, during the fault or after it.
 func (c effectCase) stores(p partition, after bool) int64 {
 	forwarded := c.effect().forwarded
@@ -167,7 +160,7 @@ func (x *trial) check() {
 		}
 		rule := fmt.Sprintf("%s api=%s %s", x.form, x.api.Name(), x.selector())
 		if !x.skipsIdle {
-			id = x.rule(rule)
+			id = x.rule(rule + " idle=any")
 			return
 		}
 		id = x.rule(rule + " idle=no")
@@ -182,7 +175,7 @@ func (x *trial) check() {
 		x.connect(x.proxy.AddressOf(x.node)).call(x.request)
 	}
 	pass(time.Second)
-	if note, err := x.finish(id); err != nil || (note != "") != x.mayMiss() || x.mayMiss() && !strings.Contains(note, "may have hit only") {
+	if note, err := x.finish(id); err != nil || note != "" {
 		x.Errorf("%v: the rule ends with %v and the note %q", x.effectCase, err, note)
 	}
 	pass(500 * time.Millisecond)

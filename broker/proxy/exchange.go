@@ -55,6 +55,7 @@ type plan struct {
 	sent     chan error // if not nil, gets the result of the write that a silent exchange must wait for
 	ends     bool       // nothing on this connection is forwarded after it
 	frame    []byte     // of a request that is sent again
+	removal  string     // the result of removeMember, for the outcome of the local response
 	executed func()     // of Hit.HoldBack; nil unless a fault has held the request back
 
 	// These are for an error that changes the broker's response.

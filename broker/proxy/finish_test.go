@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/commits"
 )
 
 // end ends a rule as the test packages do, and returns the status and the body of the response.
@@ -21,19 +23,18 @@ func (s *stand) end(id string) (int, string) {
 	return response.Code, response.Body.String()
 }
 
-func TestOnlyARuleWithoutNthIsAdvisedToAddIt(t *testing.T) {
-	for rule, advised := range map[string]bool{"drop api=Produce": true, "drop api=Produce nth=2": false} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newStand(t)
-			client := s.ready()
-			s.rule("delay api=Produce for=1ms")
-			id := s.rule(rule)
-			s.produce(client, "a")
-			if status, body := s.end(id); status != http.StatusConflict || strings.Contains(body, "write nth=2") != advised {
-				t.Errorf("%s: %d %s", rule, status, body)
+func TestTwoEqualRulesLoseTwoResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStand(t)
+		client := s.ready()
+		ids := []string{s.rule("lose-response api=Produce"), s.rule("lose-response api=Produce")}
+		s.produce(client, "a")
+		for _, id := range ids {
+			if status, body := s.end(id); status != http.StatusOK {
+				t.Errorf("rule %s: %d %s", id, status, body)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestTheEndOfARuleFailsUnlessItsFaultHappened(t *testing.T) {
@@ -100,7 +101,7 @@ func TestAFaultIsNotCountedIfItsClientLeavesFirst(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
 			s.ready()
-			id := s.rule(rule + " api=Fetch")
+			id := s.rule(rule + " api=Fetch idle=any")
 			consumer := s.client(kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().At(1)))
 			synctest.Wait() // for its long poll
 			consumer.Close()
@@ -138,10 +139,10 @@ func (harmless) Do(context.Context, fault.Rule, fault.Event) (string, End, error
 	return "done", nil, nil
 }
 
-func TestAnOutageWithoutClientsHasANote(t *testing.T) {
+func TestAnOutageWithoutClientsFails(t *testing.T) {
 	for _, c := range []struct {
 		rule, client string
-		noted        bool
+		fails        bool
 	}{{"kill", "", true}, {"pause", "oncelog-wait", true}, {"kill", "app", false}, {"clock by=1s", "", false}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
@@ -152,11 +153,9 @@ func TestAnOutageWithoutClientsHasANote(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			response := httptest.NewRecorder()
-			s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end", nil))
-			note := response.Header().Get("Oncelog-Note")
-			if response.Code != http.StatusOK || strings.Contains(note, "no client has ever connected") != c.noted {
-				t.Errorf("%+v: status %d, note %q", c, response.Code, note)
+			status, body := s.end(id)
+			if (status == http.StatusConflict) != c.fails || strings.Contains(body, "no client has ever connected") != c.fails {
+				t.Errorf("%+v: %d %s", c, status, body)
 			}
 		})
 	}
@@ -182,11 +181,11 @@ func TestAnOutageWithoutProgressHasANote(t *testing.T) {
 	}
 }
 
-func TestTheNoteOfAnOutageThatEndsEarlyWaitsForTheEndOfTheTest(t *testing.T) {
+func TestTheVerdictOnAnOutageThatEndsEarlyWaitsForTheEndOfTheTest(t *testing.T) {
 	for _, c := range []struct {
 		before, after bool // whether a client writes before the outage, and after it
 		want          string
-	}{{true, true, ""}, {false, true, ""}, {true, false, "no client has written"}, {false, false, "no client has ever connected"}} {
+	}{{true, true, ""}, {false, true, ""}, {true, false, "no client has written"}, {false, false, ""}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
 			s.proxy.config.Inside = harmless{}
@@ -209,21 +208,57 @@ func TestTheNoteOfAnOutageThatEndsEarlyWaitsForTheEndOfTheTest(t *testing.T) {
 			if c.after {
 				s.produce(s.client(), "after")
 			}
-			end("", http.StatusOK, c.want)
+			if c.before || c.after {
+				end("", http.StatusOK, c.want)
+			} else {
+				end("", http.StatusConflict, "")
+			}
 		})
 	}
 }
 
-func TestARuleThatHitsOnlyALookupHasANote(t *testing.T) {
-	for rule, noted := range map[string]bool{"delay for=1ms": true, "delay for=1ms times=all": false} {
+func TestARuleThatMeetsOnlyLookupsFails(t *testing.T) {
+	for rule, want := range map[string]string{
+		"delay for=1ms":              "A rule without api= skips Metadata and ApiVersions requests",
+		"delay for=1ms times=all":    "has hit only ApiVersions and Metadata requests",
+		"hold for=1ms":               "has hit only ApiVersions requests",
+		"delay for=1ms api=Metadata": "",
+	} {
+		for _, writes := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStand(t)
+				id, client, want := s.rule(rule), s.client(), want
+				if _, err := client.Request(t.Context(), kmsg.NewPtrMetadataRequest()); err != nil {
+					t.Fatal(err)
+				}
+				if writes && !strings.HasPrefix(rule, "hold") {
+					s.produce(client, "a")
+					want = ""
+				}
+				if status, body := s.end(id); (status == http.StatusOK) != (want == "") || !strings.Contains(body, want) {
+					t.Errorf("%s, writes=%v: %d %s, want %q", rule, writes, status, body, want)
+				}
+			})
+		}
+	}
+}
+
+func TestARuleThatHasHitOnlyTheInputFailsAtTheEndOfItsTest(t *testing.T) {
+	for keys, want := range map[string]int{"": http.StatusConflict, " topic=orders": http.StatusOK} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
-			id := s.rule(rule)
-			s.produce(s.client(), "a")
-			response := httptest.NewRecorder()
-			s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end", nil))
-			if note := response.Header().Get("Oncelog-Note"); strings.Contains(note, "has hit only") != noted {
-				t.Errorf("%s: the note is %q", rule, note)
+			client, id := s.ready(), s.rule("lose-response api=Produce"+keys)
+			s.produce(client, "a")
+			targets, early := &commits.Of(s.faults).Targets, httptest.NewRecorder()
+			targets.MarkInput("orders", true) // as a wait does
+			s.proxy.Handler().ServeHTTP(early, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end?early=true", nil))
+			status, body := s.end(id)
+			if early.Code != http.StatusOK || status != want || want != http.StatusOK && !strings.Contains(body, "Add topic=") {
+				t.Errorf("%q: %d early, then %d %s", keys, early.Code, status, body)
+			}
+			targets.MarkInput("orders", false) // as a read does
+			if status, body := s.end(id); status != http.StatusOK {
+				t.Errorf("%q, after a read: %d %s", keys, status, body)
 			}
 		})
 	}

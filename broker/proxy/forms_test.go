@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/internal/testing/sweep"
 )
 
@@ -217,7 +218,7 @@ func (by cause) refusals(t *testing.T) map[variant]brokerError {
 		conn := c.logIn(c.proxy.AddressOf(node), user)
 		if response := conn.call(v.request(conn, s)); response != nil {
 			codes := ErrorCodes(response)
-			if at := slices.IndexFunc(by.codes, func(e *kerr.Error) bool { return slices.Contains(codes, e.Message) }); at >= 0 {
+			if at := slices.IndexFunc(by.codes, func(e *kerr.Error) bool { return slices.Contains(codes, apiname.OfError(e.Code)) }); at >= 0 {
 				all[v] = brokerError{by.codes[at], map[string]string{}}
 				fieldsOf(all[v].fields, v.key.Name(), reflect.ValueOf(response), s)
 			}
@@ -232,7 +233,7 @@ func (c *cluster) underRule(v variant, keys string) map[string]string {
 	s, conn := c.admin.ensureTopic(c.coordinator), c.logIn(c.proxy.AddressOf(c.coordinator), "admin")
 	defer conn.Close()
 	request := v.request(conn, s)
-	id := c.rule("error api=" + v.key.Name() + " " + keys)
+	id := c.rule("error api=" + v.key.Name() + " idle=any " + keys)
 	response, fields := conn.call(request), map[string]string{}
 	if _, err := c.finish(id); err != nil || response == nil {
 		c.Fatalf("%v with %s: %v, %v", v, keys, response, err)

@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/notes"
 )
 
 // Handler returns the control API, with which programs add rules, wait for their hits and watch the traffic:
@@ -22,7 +22,7 @@ import (
 //	DELETE /api/faults            removes all
 //	DELETE /api/faults/ID         removes one
 //	POST   /api/faults/ID/next    ends its oldest lasting fault, or releases its oldest held request
-//	POST   /api/faults/ID/end     ends it with its test; fails if its fault never happened. With ?early=true, the test goes on
+//	POST   /api/faults/ID/end     ends it with its test; fails if its fault has tested nothing. With ?early=true, the test goes on
 //	GET    /api/faults/ID/hits    its hits; ?wait=N&timeout=10s waits until there are N
 //	GET    /api/hits              the hits of all rules
 //	GET    /api/monitor           messages that match ?match=, one JSON object a line
@@ -138,8 +138,9 @@ func (h handler) next(w http.ResponseWriter, r *http.Request) {
 // endTime bounds how long the faults of a rule may take to end, for example until a killed broker runs again.
 const endTime = 30 * time.Second
 
-// end can be repeated. A test that goes on sends early=true, and repeats the request at its end for the note about an outage,
-// because no client can write to a broker while that is down.
+// end can be repeated. A test that goes on sends early=true, and repeats the request at its end for
+// the verdicts that can still change: a client may connect after an outage, and the test may yet
+// wait for a topic or read it.
 func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	early, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("early"), "false"))
 	if err != nil {
@@ -149,35 +150,39 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), endTime)
 	defer cancel()
 	id := r.PathValue("id")
-	err = h.faults.Finish(ctx, id)
-	if note := commits.Of(h.faults).Targets.End(id); note != "" {
-		w.Header().Add("Oncelog-Note", note)
+	if err = h.faults.Finish(ctx, id); early && errors.Is(err, commits.ErrOnlyInput) {
+		err = nil
 	}
-	unused := h.clients.Load() == 0
+	unused, outage := h.clients.Load() == 0, h.outageOf(id)
 	switch {
 	case errors.Is(err, fault.ErrNoRule):
 		http.Error(w, err.Error(), http.StatusNotFound)
 	case err != nil && unused:
-		http.Error(w, fmt.Sprintf("%v. Also, %s", err, noClient), http.StatusConflict)
+		http.Error(w, fmt.Sprintf("%v. Also, %s", err, commits.NoClient), http.StatusConflict)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusConflict)
+	case early:
+		h.list(w, r)
+	case outage != nil && unused:
+		http.Error(w, fmt.Sprintf("the fault %q has tested nothing: %s", outage.Rule, commits.NoClient), http.StatusConflict)
 	default:
-		if hits := h.faults.Hits(id); !early && len(hits) > 0 && slices.Contains(outages, hits[0].Act) {
-			if _, last := commits.Of(h.faults).Progress.Steps(); unused {
-				w.Header().Add("Oncelog-Note", fmt.Sprintf("rule %s (%s) has tested nothing: %s", id, hits[0].Act, noClient))
-			} else if last.Before(hits[0].At) {
-				note := fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, hits[0].Act, commits.NoProgress)
-				w.Header().Add("Oncelog-Note", note)
-			}
+		if note := commits.Of(h.faults).Targets.Note(id); note != "" {
+			notes.Add(w.Header(), note)
+		}
+		if _, last := commits.Of(h.faults).Progress.Steps(); outage != nil && last.Before(outage.At) {
+			notes.Add(w.Header(), fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, outage.Act, commits.NoProgress))
 		}
 		h.list(w, r)
 	}
 }
 
-// outages lists the faults of brokers that count as soon as they begin, whether or not a client meets them.
-var outages = []fault.Act{fault.Kill, fault.Pause, fault.Isolate, fault.SlowDisk, fault.FailDisk}
-
-const noClient = "no client has ever connected to this cluster. Check that the service uses its bootstrap address"
+// outageOf returns the first hit of the rule id if that has broken a broker, and otherwise nil.
+func (h handler) outageOf(id string) *fault.Hit {
+	if hits := h.faults.Hits(id); len(hits) > 0 && hits[0].Act.BreaksBroker() {
+		return &hits[0]
+	}
+	return nil
+}
 
 // Hits is the response of GET /api/hits.
 type Hits struct {

@@ -81,7 +81,7 @@ func (w *witnessed) observe(line string, request kmsg.Request) (o observation) {
 	w.take()
 	conn, began := w.connect(w.proxy.Address()), time.Now()
 	defer conn.Close()
-	id := w.rule(line + " api=" + kmsg.NameForKey(request.Key()))
+	id := w.rule(line + " idle=any api=" + kmsg.NameForKey(request.Key()))
 	conn.start(request)
 	ctx, cancel := context.WithTimeout(w.Context(), 20*time.Second)
 	defer cancel()

@@ -30,6 +30,7 @@ func (p *Proxy) partAt(at place) fault.Part {
 func withParts(e *fault.Event, parts ...fault.Part) *fault.Event {
 	return &fault.Event{
 		Key: e.Key, Version: e.Version, Conn: e.Conn, Port: e.Port, Correlation: e.Correlation, Node: e.Node, ClientID: e.ClientID,
+		Member: e.Member,
 		Groups: e.Groups, TransactionalID: e.TransactionalID, ProducerID: e.ProducerID, ProducerEpoch: e.ProducerEpoch, Parts: parts,
 	}
 }

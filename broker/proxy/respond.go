@@ -27,7 +27,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 		s.notifyWatchers(e, e.local, nil)
 		if e.hit != nil {
 			e.hit.Delivered = event.Replaced
-			e.hit.Done("responded with " + wire.CodeName(e.hit.Rule.Code))
+			e.hit.Done("responded with " + wire.CodeName(e.hit.Rule.Code) + e.removal)
 		}
 		s.p.countResponse(e)
 		return nil
@@ -158,7 +158,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		e.hit.Delivered = event.Delayed
 		outcome += ", which was " + delayed
 	case fault.Error:
-		outcome += ", which was replaced with " + wire.CodeName(rule.Code)
+		outcome += ", which was replaced with " + wire.CodeName(rule.Code) + s.p.removeMember(ctx, e.hit, response)
 		e.refusal.code = rule.Code // a fetch that has matched by its records has no plan
 		if e.replacement != nil {
 			response = e.replacement

@@ -30,7 +30,7 @@ func (p *Proxy) seeTarget(e *fault.Event, hit *fault.Hit) {
 	if hit != nil && affectsOneClient(hit.Act) {
 		match := hit.Rule.Match
 		namesProducer := match.ProducerID != nil || match.Transactional != "" && !strings.Contains(match.Transactional, "*")
-		call.Rule = commits.Rule{ID: hit.RuleID, Act: string(hit.Act)}
+		call.RuleID = hit.RuleID
 		call.AnyAPI, call.AnyTopic = len(match.APIs) == 0, match.Topic == "" && !namesProducer
 	}
 	commits.Of(p.faults).Targets.See(call)

@@ -1,6 +1,9 @@
 package commits
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // A Content is what a request had to lose when a rule hit it.
 type Content int
@@ -48,17 +51,34 @@ func (t *Targets) SeeContent(rule Rule, content Content) {
 }
 
 // SeeEscape records that a ShareFetch has delivered records that a rule selects, but on which it could no longer act.
-func (t *Targets) SeeEscape(rule Rule) {
+func (t *Targets) SeeEscape(ruleID string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c := entryOf(&t.contents, rule.ID)
-	c.act, c.escaped = rule.Act, true
+	entryOf(&t.contents, ruleID).escaped = true
+}
+
+const missedRecords = "has missed records: a ShareFetch " + Escaped
+
+// check returns an error if no hit has met a request that matters. c may be nil.
+func (c *contents) check() error {
+	const orAny = ". If the fault is meant for idle requests, write idle=any"
+	switch {
+	case c == nil || c.greatest == 0 || c.greatest >= FirstCommit: // a rule without a hit has an error of its own
+		return nil
+	case c.escaped:
+		return errors.New(missedRecords + orAny)
+	case c.greatest == NoRecords:
+		return errors.New("has hit only fetches without records that it selects. " +
+			"Name the fetch with api=, and add idle=no, so that it waits for such a record" + orAny)
+	case c.greatest == SameOffsets:
+		return errors.New("has hit only commits that changed no offset, or other idle requests. " +
+			"Name the commit with api=, and add idle=no, so that it waits for a new offset" + orAny)
+	}
+	return nil
 }
 
 // notes has the note for a rule, by the greatest content that it has hit.
 var notes = map[Content]string{
-	NoRecords:      "has hit only fetches without records that it selects. Add idle=no, so that it waits for such a record",
-	SameOffsets:    "has hit only commits that changed no offset, or other idle requests. Add idle=no, so that it waits for a new offset",
 	UnseenFetch:    "may have hit only fetches without records. Add idle=no, so that it waits for a record",
 	UnseenAcquired: "may have hit only fetches without records. To wait for a record, use lose-response or at=response, and add idle=no",
 	FirstCommit: "may have hit only commits that changed no offset, because the proxy had seen no earlier commit of their partitions. " +
@@ -67,12 +87,12 @@ var notes = map[Content]string{
 
 // note returns the note for a rule whose hits may have tested nothing, or "". c may be nil.
 func (c *contents) note(ruleID string) string {
-	if c == nil || c.greatest == 0 { // without a hit, the test fails
+	if c == nil || c.greatest == 0 || c.check() != nil { // the test fails
 		return ""
 	}
 	text := notes[c.greatest]
 	if c.escaped {
-		text = "has missed records: a ShareFetch " + Escaped
+		text = missedRecords
 	}
 	if text == "" {
 		return ""

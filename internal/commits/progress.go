@@ -7,6 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// NoClient explains why an outage has tested nothing.
+const NoClient = "no client has ever connected to this cluster. Check that the service uses its bootstrap address"
+
 // NoProgress explains why an outage may have tested nothing, although clients have connected.
 const NoProgress = "no client has written or committed progress during or after it. " +
 	"Check that the service uses this cluster, and still has work when the fault begins"

@@ -1,6 +1,7 @@
 package commits
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,7 +32,7 @@ type Call struct {
 	API              kmsg.Key
 	TransactionalID  string
 	Topics           []string
-	Rule             Rule
+	RuleID           string
 	AnyAPI, AnyTopic bool // the rule does not restrict them
 }
 
@@ -62,7 +63,6 @@ type transaction struct {
 // A target summarizes the hits of a rule.
 type target struct {
 	writing
-	act     string
 	lookups []string // the APIs of those with which a client only prepares its work
 	endTxn  bool
 }
@@ -75,8 +75,7 @@ func (t *Targets) See(c Call) {
 	if !c.AnyAPI && !c.AnyTopic {
 		return
 	}
-	hits := entryOf(&t.rules, c.Rule.ID)
-	hits.act = c.Rule.Act
+	hits := entryOf(&t.rules, c.RuleID)
 	isLookup := c.API == kmsg.Metadata || c.API == kmsg.ApiVersions
 	switch {
 	case isLookup && c.AnyAPI:
@@ -137,24 +136,42 @@ func (t *Targets) MarkInput(topic string, isInput bool) {
 	}
 }
 
-// End forgets a rule. It returns a note if the rule has hit only lookups, idle requests or the writing of the input, and otherwise "".
-func (t *Targets) End(ruleID string) string {
+// ErrOnlyInput is wrapped by the error for a rule that has hit only the writing of the test's input.
+// A later read of that topic makes it a result, so this error is final only at the end of the test.
+var ErrOnlyInput = errors.New("has hit only the writing of the input")
+
+// Check returns an error if a rule has hit only lookups, idle requests or the writing of the input.
+// Its text follows the name of the fault.
+func (t *Targets) Check(ruleID string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	hits, contents := t.rules[ruleID], t.contents[ruleID]
-	delete(t.rules, ruleID)
-	delete(t.contents, ruleID)
+	hits := t.rules[ruleID]
 	if hits == nil || hits.other || slices.Contains(slices.Collect(maps.Values(hits.topics)), false) {
-		return contents.note(ruleID)
+		return t.contents[ruleID].check()
 	}
 	if len(hits.topics) == 0 {
-		return fmt.Sprintf("rule %s (%s) has hit only %s requests, and no write, fetch or commit. "+
-			"Name the request that you mean, such as api=Produce", ruleID, hits.act, strings.Join(hits.lookups, " and "))
+		return fmt.Errorf("has hit only %s requests, and no write, fetch or commit. Name the requests that you mean, "+
+			"such as api=Produce or api=%s", strings.Join(hits.lookups, " and "), strings.Join(hits.lookups, ","))
 	}
-	advice := "add topic= with the topic that the service writes"
+	inputs := slices.Sorted(maps.Keys(hits.topics))
+	advice := fmt.Sprintf("Add topic= with a topic that the service writes, also if that is %s", inputs[0])
 	if hits.endTxn {
-		advice = "add txid= with the transactional id of the service, or skip the test's transaction with nth="
+		advice = "Add txid= with the whole transactional id of the service, or skip the test's transaction with nth="
 	}
-	return fmt.Sprintf("rule %s (%s) has hit only the writing of the input %s. If the test writes that itself, the fault has "+
-		"missed the service: %s", ruleID, hits.act, strings.Join(slices.Sorted(maps.Keys(hits.topics)), " and "), advice)
+	return fmt.Errorf("%w %s, and so seems to have missed the service. %s", ErrOnlyInput, strings.Join(inputs, " and "), advice)
+}
+
+// Note returns a text if the hits of a rule may have tested nothing, and otherwise "".
+func (t *Targets) Note(ruleID string) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.contents[ruleID].note(ruleID)
+}
+
+// Forget drops what is known about a rule.
+func (t *Targets) Forget(ruleID string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.rules, ruleID)
+	delete(t.contents, ruleID)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
@@ -119,7 +118,7 @@ func (w *confirmation) report(ctx context.Context) (commits.Report, error) {
 func (w *confirmation) text(u commits.Unconfirmed) string {
 	request := fmt.Sprintf("its %s request", u.API)
 	if u.Rule.ID != "" {
-		request += fmt.Sprintf(", which rule %s (%s) has hit", u.Rule.ID, fault.Act(u.Rule.Act).Name())
+		request += fmt.Sprintf(", which rule %s (%s) has hit", u.Rule.ID, u.Rule.Act)
 	}
 	const unchecked = "If it does its work again later, the test does not see that"
 	advice := ""
@@ -133,7 +132,7 @@ func (w *confirmation) text(u commits.Unconfirmed) string {
 	switch u.State {
 	case commits.Held:
 		return fmt.Sprintf("rule %s (%s) still holds a Produce request of client %s. If that stores duplicates, the test does not see them",
-			u.Rule.ID, fault.Act(u.Rule.Act).Name(), u.Client)
+			u.Rule.ID, u.Rule.Act, u.Client)
 	case commits.Waiting:
 		return fmt.Sprintf("client %s is still waiting for the response to %s. The test does not see how it reacts: "+
 			"give the client a shorter timeout than the wait", u.Client, request)

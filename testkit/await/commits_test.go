@@ -71,16 +71,16 @@ func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
 		retry, ends time.Duration
 		note        string
 	}{
-		{"lose-answer", time.Second, time.Second, ""},
-		{"lose-answer", never, 2 * time.Second, "client kgo has seen a failure of its OffsetCommit request, which rule 1 (lose-response) has hit"},
-		{"lose-answer times=2", time.Second, 3 * time.Second, unrepeated},
-		{"lose-answer then=hang", 3 * time.Second, 3 * time.Second, ""},
-		{"lose-answer then=hang", never, atTimeout, "is still waiting for the response"},
-		{"close at=answer", time.Second, time.Second, ""},
-		{"error at=answer code=REBALANCE_IN_PROGRESS", never, 2 * time.Second, unrepeated},
-		{"delay at=answer for=200ms", never, 200 * time.Millisecond, "may have given up"},
-		{"delay at=answer for=1s", never, time.Second, "may have given up"},
-		{"delay at=answer for=1s times=all", 500 * time.Millisecond, time.Second, "may have given up"},
+		{"lose-response", time.Second, time.Second, ""},
+		{"lose-response", never, 2 * time.Second, "client kgo has seen a failure of its OffsetCommit request, which rule 1 (lose-response) has hit"},
+		{"lose-response times=2", time.Second, 3 * time.Second, unrepeated},
+		{"lose-response then=hang", 3 * time.Second, 3 * time.Second, ""},
+		{"lose-response then=hang", never, atTimeout, "is still waiting for the response"},
+		{"close at=response", time.Second, time.Second, ""},
+		{"error at=response code=REBALANCE_IN_PROGRESS", never, 2 * time.Second, unrepeated},
+		{"delay at=response for=200ms", never, 200 * time.Millisecond, "may have given up"},
+		{"delay at=response for=1s", never, time.Second, "may have given up"},
+		{"delay at=response for=1s times=all", 500 * time.Millisecond, time.Second, "may have given up"},
 		{"duplicate", never, 0, ""},
 	} {
 		for _, throughProxy := range []bool{false, true} {
@@ -117,7 +117,7 @@ func TestACommitThatTheBrokerHasNotSeenDoesNotDelayAWait(t *testing.T) {
 		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 			s.produce(s.client(), 1)
 			s.commit("billing", 1)
-			s.server.Fault(s.T, rule+" api=OffsetCommit")
+			s.server.Fault(s.T, rule+" api=OffsetCommit idle=any")
 			s.commitOnce(0)
 			notes.expect(0, "", s.waitFor("billing"))
 		})
@@ -129,7 +129,7 @@ func TestAWaitEndsWhenTheClientHasLeft(t *testing.T) {
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 		s.produce(s.client(), 1)
 		member := s.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
-		s.server.Fault(s.T, "error api=OffsetCommit at=answer code=OFFSET_METADATA_TOO_LARGE")
+		s.server.Fault(s.T, "error api=OffsetCommit at=response code=OFFSET_METADATA_TOO_LARGE")
 		if member.CommitRecords(s.Context(), member.PollFetches(s.Context()).Records()...) == nil {
 			s.Fatal("the commit has succeeded")
 		}
@@ -150,7 +150,7 @@ func TestAWaitLastsUntilAShareConsumerHasItsResponse(t *testing.T) {
 			s.Fatal(err)
 		}
 		s.produce(s.client(), 1)
-		s.server.Fault(s.T, "error acknowledges=yes at=answer code=INVALID_RECORD_STATE")
+		s.server.Fault(s.T, "error acknowledges=yes at=response code=INVALID_RECORD_STATE")
 		member := s.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"))
 		member.PollFetches(s.Context())
 		member.MarkAcks(kgo.AckAccept)
@@ -168,7 +168,7 @@ func TestWaitsLastUntilEndTxnHasItsResponse(t *testing.T) {
 		onNotedStage(t, transactionVersion(version), func(s stage, notes *notebook) {
 			producer := s.transaction("pay", 1)
 			s.commit("billing", 1)
-			s.server.Fault(s.T, "error api=EndTxn at=answer code=INVALID_TXN_STATE")
+			s.server.Fault(s.T, "error api=EndTxn at=response code=INVALID_TXN_STATE")
 			if producer.EndTransaction(s.Context(), kgo.TryCommit) == nil {
 				s.Fatal("the commit has succeeded")
 			}
@@ -306,7 +306,7 @@ func TestAWaitGoesOnWhenTheServiceRewinds(t *testing.T) {
 		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 			s.produce(s.client(), 1)
 			s.commit("other", 1)
-			s.server.Fault(s.T, "lose-answer api=OffsetCommit")
+			s.server.Fault(s.T, "lose-response api=OffsetCommit")
 			s.commitOnce(0)
 			s.after(300*time.Millisecond, func() { s.commit("billing", 0) })
 			if catchesUp {
@@ -322,7 +322,7 @@ func TestAWaitGoesOnWhenTheServiceRewinds(t *testing.T) {
 func TestAnUnrelatedTransactionDoesNotDelayAWait(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
-		s.server.Fault(s.T, "lose-answer then=hang api=EndTxn")
+		s.server.Fault(s.T, "lose-response then=hang api=EndTxn txid=pay")
 		producer := s.transaction("pay", 1)
 		s.commit("billing", 1)
 		s.after(0, func() { s.end(producer, kgo.TryCommit) })

@@ -1,6 +1,7 @@
 package await_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -152,26 +153,36 @@ func TestLateInputIsNotedOnceAndDoesNotMisleadTheNextTest(t *testing.T) {
 	})
 }
 
-func TestNotesAboutRulesThatMissTheService(t *testing.T) {
+// An errorbook keeps the errors of a test instead of failing it.
+type errorbook struct {
+	*notebook
+	errors string
+}
+
+func (b *errorbook) Error(args ...any) { b.errors += fmt.Sprintln(args...) }
+
+func TestARuleThatMissesTheServiceFailsItsTest(t *testing.T) {
 	t.Parallel()
 	const input = "has hit only the writing of the input orders"
-	for rule, want := range map[string][]string{
-		"api=Produce":                {input},
-		"api=Produce nth=2":          nil,
-		"api=Produce times=2":        nil,
-		"api=Produce topic=orders":   nil,
-		"api=Produce topic=receipts": nil,
-		"topic=receipts":             {"has hit only Metadata requests"},
-		"topic=receipts times=all":   nil,
-		"api=Metadata":               nil,
-		"api=EndTxn":                 {"add txid="},
-		"api=EndTxn txid=p*":         {input},
-		"api=EndTxn txid=pay":        nil,
-		"api=EndTxn nth=2":           nil,
+	for rule, want := range map[string]string{
+		"api=Produce":                input,
+		"api=Produce nth=2":          "",
+		"api=Produce times=2":        "",
+		"api=Produce topic=orders":   "",
+		"api=Produce topic=receipts": "",
+		"topic=receipts":             "",
+		"topic=receipts times=all":   "",
+		"api=Metadata":               "",
+		"api=EndTxn":                 "Add txid=",
+		"api=EndTxn txid=p*":         input,
+		"api=EndTxn txid=pay":        "",
+		"api=EndTxn nth=2":           "",
 	} {
 		t.Run(rule, func(t *testing.T) {
+			test := new(errorbook)
 			expectNotes(t, func(s stage, notes *notebook) {
-				s.server.Fault(notes, "delay for=1ms "+rule)
+				test.notebook = notes
+				s.server.Fault(test, "delay for=1ms "+rule)
 				producer := s.transaction("pay", 1)
 				s.end(producer, kgo.TryCommit)
 				s.must(producer.BeginTransaction())
@@ -179,7 +190,10 @@ func TestNotesAboutRulesThatMissTheService(t *testing.T) {
 				s.end(producer, kgo.TryCommit)
 				s.bill(1)
 				notes.take() // those of the wait
-			}, want...)
+			})
+			if (test.errors == "") != (want == "") || !strings.Contains(test.errors, want) {
+				t.Errorf("the errors are %q, want %q", test.errors, want)
+			}
 		})
 	}
 }
@@ -187,7 +201,7 @@ func TestNotesAboutRulesThatMissTheService(t *testing.T) {
 func TestATopicThatTheTestReadsIsNoInputForARule(t *testing.T) {
 	t.Parallel()
 	expectNotes(t, func(s stage, notes *notebook) {
-		s.server.Fault(notes, "lose-answer api=Produce")
+		s.server.Fault(notes, "lose-response api=Produce")
 		s.write("orders")
 		s.bill(1)
 		s.keys("orders", 0)

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/commits"
 )
 
@@ -102,7 +101,7 @@ func (r *records) heldWrite(ctx context.Context) (string, error) {
 	}
 	const held = "rule %s (%s) still holds a Produce request of client %s for %s. The test does not see the records that it may store"
 	w := report.Commits[0]
-	return fmt.Sprintf(held, w.Rule.ID, fault.Act(w.Rule.Act).Name(), w.Client, r.topic), nil
+	return fmt.Sprintf(held, w.Rule.ID, w.Rule.Act, w.Client, r.topic), nil
 }
 
 // heldWrites returns the topic's held requests, from r.Faults or else from a fault proxy between the client and the brokers.

@@ -22,7 +22,7 @@ func TestAReadNotesAHeldProduceRequest(t *testing.T) {
 	}{
 		{"delay api=Produce for=5s", "", "still holds a Produce request", false},
 		{"hold api=Produce for=5s", "", "still holds a Produce request", true},
-		{"delay api=Produce at=answer for=5s", "0", "", false},
+		{"delay api=Produce at=response for=5s", "0", "", false},
 		{"duplicate api=Produce after=5s", "0", "", false},
 	} {
 		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {

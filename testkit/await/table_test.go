@@ -63,7 +63,7 @@ func cells(flaw flaw, version int16) (all []cell) {
 	if version > 0 {
 		apis = []string{"Produce", "TxnOffsetCommit", "EndTxn"}
 	}
-	faults := []string{"lose-answer then=hang", "drop then=hang", "delay for=2s", "delay for=2s at=answer", "lose-answer", "drop"}
+	faults := []string{"lose-response then=hang", "drop then=hang", "delay for=2s", "delay for=2s at=response", "lose-response", "drop"}
 	positions := []struct{ nth, orders int }{{1, 1}, {1, 3}, {2, 3}, {3, 3}}
 	for _, api := range apis {
 		for _, fault := range faults {

@@ -145,7 +145,10 @@ func TestEachRuleOfTheGuidesHitsAndACorrectServicePasses(t *testing.T) {
 func TestAScenarioFailsWithAnUnsuitableRule(t *testing.T) {
 	guideScenario{fails: "never happened"}.check(t, "lose-response api=OffsetCommit group=billing idle=no nth=2")
 	guideScenario{fails: "never happened", txid: "billing"}.check(t, "lose-response api=EndTxn txid=billing* nth=2")
-	guideScenario{fails: "has not committed"}.check(t, "error api=OffsetCommit group=billing idle=no code=UNKNOWN_MEMBER_ID")
+}
+
+func TestACorrectServicePassesWithUnknownMemberID(t *testing.T) {
+	guideScenario{}.check(t, "error api=OffsetCommit group=billing code=UNKNOWN_MEMBER_ID")
 }
 
 func (s guideScenario) check(t *testing.T, rule string) {
@@ -258,14 +261,15 @@ func (s guideScenario) start(c *devCluster) (*billing, <-chan struct{}) {
 		if err != nil {
 			return err
 		}
-		defer client.Close()
 		_, _, err = client.ProducerID(ctx)
 		for err == nil {
 			err = s.billOnePoll(ctx, b, client, signal)
 		}
 		if errors.Is(err, kerr.UnknownMemberID) { // most libraries then give up their member id without leaving
-			disconnect()
+			c.Cleanup(client.Close)
+			return err
 		}
+		defer client.Close()
 		sleep.For(ctx, 3*time.Second) // until a killed coordinator is back, so that the client can leave its group
 		return err
 	}, options...), written

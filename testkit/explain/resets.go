@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 )
 
@@ -35,7 +34,6 @@ const maxWatchedGroups, maxWatchedClients = 1000, 10_000
 type Warner struct {
 	shrunk    map[string]bool    // the groups that have lost a member since the last reset; nil if there was no reset
 	fences    map[[2]int64]Cause // by the producer id and the epoch that was fenced
-	dismissed map[string]int64   // when a fault rule has sent UNKNOWN_MEMBER_ID to each member that has not committed since
 	libraries history.Libraries
 	checkers  history.Checkers
 	held      []heldWarning // the newest last
@@ -45,7 +43,6 @@ type Warner struct {
 func (w *Warner) Warning(e *event.Event) (cause, do string) {
 	w.libraries.Limit = maxWatchedClients
 	w.libraries.Add(e)
-	isOfRule := w.followsDismissal(e)
 	watches := w.shrunk != nil && len(w.shrunk) < maxWatchedGroups
 	switch {
 	case history.IsReset(e):
@@ -57,9 +54,6 @@ func (w *Warner) Warning(e *event.Event) (cause, do string) {
 	case watches && e.Kind == event.Group && e.Action != "":
 		w.shrunk[e.Group] = true
 	}
-	if isOfRule {
-		return "", ""
-	}
 	w.addFence(e)
 	cause, do = Warning(e)
 	if fence := w.fences[[2]int64{e.ProducerID, int64(e.ProducerEpoch)}]; do == newProducer && fence != "" {
@@ -69,23 +63,6 @@ func (w *Warner) Warning(e *event.Event) (cause, do string) {
 		do = w.libraries.Of(e).Reword(do)
 	}
 	return w.unlessDeliberate(e, cause, do)
-}
-
-// followsDismissal reports whether e is the timeout of a member to which a fault rule has sent UNKNOWN_MEMBER_ID. It must see all events.
-func (w *Warner) followsDismissal(e *event.Event) bool {
-	switch {
-	case diagnosis.IsDismissal(e):
-		if w.dismissed == nil || len(w.dismissed) >= maxWatchedClients {
-			w.dismissed = map[string]int64{}
-		}
-		w.dismissed[e.Member] = e.At
-	case e.Kind == event.Commit:
-		delete(w.dismissed, e.Member)
-	case e.Kind == event.Group && e.Action == event.Expire:
-		at, found := w.dismissed[e.Member]
-		return found && e.At-at <= diagnosis.DismissalTime
-	}
-	return false
 }
 
 // addFence records what has ended an epoch, if e is a fence.

@@ -60,10 +60,15 @@ func Detach(from holder) *State {
 // CanBeIdle reports whether a rule with idle=no may skip requests with this API key.
 func CanBeIdle(key int16) bool { return protocol.IsFetch(key) || kmsg.Key(key) == kmsg.OffsetCommit }
 
+// IsLookup reports whether a request with this API key only prepares the work of a client.
+func IsLookup(key int16) bool {
+	return kmsg.Key(key) == kmsg.Metadata || kmsg.Key(key) == kmsg.ApiVersions
+}
+
 // Spares reports whether a rule ignores the requests of client, because they belong to oncelog's own waits and explanations.
 // named is the rule's value of client=.
 func Spares(named, client string) bool {
-	const console = "oncelog-console" // the released value of console.ClientID
+	const console = "oncelog-console" // console.ClientID
 	return (client == commits.WaitClientID || client == console) && named != client
 }
 

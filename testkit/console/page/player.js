@@ -161,7 +161,7 @@ export const actions = {
     await actions.again('', page, store)
   },
   async recover(_, page, store) {
-    await Promise.all(outages(page.rules).map(rule => ask('POST', `api/faults/${rule.id}/end`))) // waits for the brokers
+    await Promise.all(outages(page.rules).map(rule => ask('POST', `api/faults/${rule.id}/end?early=true`))) // waits for the brokers
     page.rules = (await ask('GET', 'api/faults')).rules
     await actions.again('', page, store)
   },

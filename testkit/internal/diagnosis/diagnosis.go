@@ -7,7 +7,7 @@
 //	transactions.go  the facts and rules about open transactions
 //	diagnosis.go     applies the rules, which are pure functions of the facts
 //	members.go       rules for members that cannot join, are gone, or hold up a rebalance
-//	dismissed.go     the rule for members to which a fault rule has sent UNKNOWN_MEMBER_ID
+//	dismissed.go     the members that a fault rule has removed
 //	subscriptions.go rules that compare subscriptions, assignments and topics
 //	loop.go          the rule for a group that is sent one record again and again
 //	positions.go     rules that compare deliveries and commits
@@ -51,7 +51,7 @@ type finding struct {
 
 // rules lists the rules for a group that exists. A cause comes before its effects, because only the first advice is printed.
 var rules = []func(*facts) finding{
-	staleOffset, stuck, rejectedJoin, closedByBroker, repeatedRemovals, absentMember, dismissedMember, rebalancing, noMembers,
+	staleOffset, stuck, rejectedJoin, closedByBroker, repeatedRemovals, absentMember, rebalancing, noMembers,
 	frequentRebalances, missingTopic, unsubscribedTopic, unassignedPartitions, unfetchedPartition, openTransaction, pendingOffsets,
 	beganAtTheEnd, shareBeganAtTheEnd, interruptedWork, wentBack,
 	deletedRecords, uncheckedShare, emptyTopic, idleMembers, emptyPartitions,

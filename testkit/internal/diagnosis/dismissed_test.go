@@ -2,6 +2,7 @@ package diagnosis_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -9,8 +10,6 @@ import (
 
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
-
-const byRule = "got UNKNOWN_MEMBER_ID from fault rule 1"
 
 // requestsOf returns the requests in which a member of billing names itself, by the protocol of its group.
 func requestsOf(id string) map[string][]kmsg.Request {
@@ -37,7 +36,7 @@ func requestsOf(id string) map[string][]kmsg.Request {
 
 // reject lets a rule respond with code to a request of the client id first.
 func (s stage) reject(request kmsg.Request, code string) {
-	s.server.Fault(s.T, "error client=first code="+code+" api="+kmsg.NameForKey(request.Key()))
+	s.server.Fault(s.T, "error client=first idle=any code="+code+" api="+kmsg.NameForKey(request.Key()))
 	_, err := s.client("first").SeedBrokers()[0].Request(s.Context(), request)
 	s.must(err)
 }
@@ -53,42 +52,34 @@ func TestAMemberThatARuleHasDismissedIsNotBlamed(t *testing.T) {
 		for i, request := range requests {
 			withEvents(t, protocol+" "+kmsg.NameForKey(request.Key()), func(s stage) {
 				s.join(protocol, "first").kill()
+				synctest.Wait() // so that the rule does not hit its last heartbeat
 				s.reject(requestsOf(s.onlyMember())[protocol][i], "UNKNOWN_MEMBER_ID")
 				time.Sleep(time.Second) // the broker notices the closed connections
-				s.want(byRule, "!without leaving")
+				s.want("!member first", "!without leaving")
 				s.join(protocol, "second")
-				s.want(byRule, "session timeout of 45 s", "!without leaving", "!close the consumer")
-				time.Sleep(40 * time.Second)
-				s.want("!member first", "!first timed out")
+				s.want("!member first", "!session timeout", "!close the consumer")
 			})
 		}
 	}
 }
 
 // The Java client and librdkafka keep their connections, and join again with a new id.
-func TestAMemberThatGivesUpItsIdIsBlamedOnlyWithoutARule(t *testing.T) {
-	for name, dismissed := range map[string]bool{"with a rule": true, "without": false} {
-		withEvents(t, name, func(s stage) {
-			want := func(withRule, without string) {
-				s.Helper()
-				if dismissed {
-					s.want(withRule, "!"+without)
+func TestAMemberThatKeepsLeavingIsBlamedOnlyWithoutARule(t *testing.T) {
+	for want, byRule := range map[string]bool{"!left the group": true, "left the group 3 times": false} {
+		withEvents(t, want, func(s stage) {
+			client := s.client("first", kgo.ConnIdleTimeout(10*time.Minute))
+			for range 3 {
+				m := member{stage: s, client: client}
+				m.enter("orders")
+				if requests := requestsOf(m.id)["classic"]; byRule {
+					s.reject(requests[2], "UNKNOWN_MEMBER_ID")
 				} else {
-					s.want(without, "!fault rule")
+					_, err := client.Request(s.Context(), requests[5])
+					s.must(err)
 				}
+				time.Sleep(2 * time.Second)
 			}
-			m := member{stage: s, client: s.client("first", kgo.ConnIdleTimeout(10*time.Minute))}
-			m.enter("orders")
-			m.fetch(1)
-			if time.Sleep(2 * time.Second); dismissed {
-				s.reject(requestsOf(m.id)["classic"][0], "UNKNOWN_MEMBER_ID")
-			}
-			s.join("classic", "second")
-			want(byRule, "poll more often")
-			time.Sleep(20 * time.Second)
-			want("such as ILLEGAL_GENERATION", "paused in a debugger")
-			time.Sleep(30 * time.Second)
-			want("has records left", "the work blocks the heartbeats")
+			s.want(want)
 		})
 	}
 }
@@ -98,14 +89,6 @@ func TestADismissalHidesNoCrash(t *testing.T) {
 		"of another member with the client id": func(s stage, _ client) { s.reject(requestsOf("other")["classic"][0], "UNKNOWN_MEMBER_ID") },
 		"with another code": func(s stage, _ client) {
 			s.reject(requestsOf(s.onlyMember())["classic"][0], "ILLEGAL_GENERATION")
-		},
-		"after a commit": func(s stage, c client) {
-			s.reject(requestsOf(s.onlyMember())["classic"][0], "UNKNOWN_MEMBER_ID")
-			s.process(c, 1)
-		},
-		"after heartbeats": func(s stage, _ client) {
-			s.reject(requestsOf(s.onlyMember())["classic"][0], "UNKNOWN_MEMBER_ID")
-			time.Sleep(20 * time.Second)
 		},
 	} {
 		withEvents(t, name, func(s stage) {

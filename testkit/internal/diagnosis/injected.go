@@ -121,10 +121,13 @@ var memberRequests = []kmsg.Key{
 }
 
 // GroupBlocker returns the fault that held up the member or the coordinator until a change of their group, such as a timeout.
-// It returns nil if there is none, or if the member has left by itself.
+// For a leave, it returns the fault that has removed the member. It returns nil if there is none.
 func GroupBlocker(h *history.History, change *history.Event) *history.Event {
-	if change == nil || change.Action != "" && change.Action != event.Expire {
+	if change == nil {
 		return nil
+	}
+	if change.Action != "" && change.Action != event.Expire {
+		return dismissalOf(h, change)
 	}
 	concerns := func(e *history.Event) bool {
 		isOwn := e.Group == change.Group && e.Client == change.Client
@@ -169,7 +172,7 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	}
 	hit := f.faultOf(r.Client, r.SentAt(r.First).From, until)
 	if failure.Cause == tooSlow {
-		hit = cmp.Or(GroupBlocker(f.history, failure.Evidence), f.dismissalBefore(failure.Evidence))
+		hit = GroupBlocker(f.history, failure.Evidence)
 	}
 	if hit == nil {
 		return failure

@@ -148,7 +148,7 @@ func (f *facts) absent() (absent *progress.Member) {
 	for i, m := range f.Members {
 		s := f.sessions[m.ID]
 		isAbsent := s.Closed || s.Silent > max(s.Timeout/2, patience) // clients are advised to send three heartbeats in a session
-		if !isAbsent || !f.matters(&m) || f.closingOf(&m) != nil || f.dismissalOf(&m) != nil {
+		if !isAbsent || !f.matters(&m) || f.closingOf(&m) != nil {
 			continue
 		}
 		if absent == nil || s.Left > f.sessions[absent.ID].Left {
@@ -160,7 +160,7 @@ func (f *facts) absent() (absent *progress.Member) {
 
 // rebalancing names the member that a rebalance waits for. A short rebalance is normal.
 func rebalancing(f *facts) finding {
-	if len(f.Members) == 0 || f.State == progress.Stable || f.absent() != nil || dismissedMember(f).text != "" {
+	if len(f.Members) == 0 || f.State == progress.Stable || f.absent() != nil {
 		return finding{}
 	}
 	found := finding{text: fmt.Sprintf("its partitions are still being assigned (state %s)", f.State), remark: !f.isBehind()}

@@ -126,7 +126,7 @@ func (s *scene) add(f fault, keys string) string {
 	if code := f.code(s.seed); code != "" {
 		keys += " code=" + code
 	}
-	return s.AddFault(f.rule + " " + keys)
+	return s.AddFault(f.rule + " idle=any " + keys) // the situations count all fetches and commits
 }
 
 // end removes the rule of a fault, which must have happened as its name says.

@@ -69,7 +69,7 @@ func (s *scene) loseManyResponses() (verdict, error) {
 	s.oneLeader = s.seed%2 == 0
 	p := s.openStream()
 	s.inject(produce.lostResponse(), "", func() {
-		s.WithFault(fmt.Sprint("lose-response api=Produce chance=0.25 times=40 seed=", s.seed), func() {
+		s.WithFault(fmt.Sprint("lose-response api=Produce chance=0.25 times=10 seed=", s.seed), func() {
 			for range 4 {
 				p.send(0, p.next(6))
 				p.send(15, p.next(30))

@@ -26,12 +26,7 @@ export class Faults {
   /** Ends those of the rules that are still active, by default all. It fails if the fault of one has not happened. */
   async end(rules = [...this.active, ...this.endedEarly]): Promise<void> {
     await settle(rules.map(async id => {
-      if (this.active.delete(id)) await this.askToEnd(id, {})
-      else if (this.endedEarly.delete(id)) {
-        await this.askToEnd(id, {}).catch((error: unknown) => {
-          process.emitWarning(`could not check whether a client has met fault rule ${id}: ${String(error)}`, 'OncelogWarning')
-        })
-      }
+      if (this.active.delete(id) || this.endedEarly.delete(id)) await this.askToEnd(id, {})
     }))
   }
 

@@ -58,7 +58,7 @@ as_documented() {
 shows_notes() {
   local note
   "$@" 2>&1 | tee "$scratch/notes.log"
-  for note in 'the wait has checked nothing' 'no client has ever connected' 'since the test last read'; do
+  for note in 'the wait has checked nothing' 'may have tested nothing' 'since the test last read'; do
     grep -q "OncelogWarning: .*$note" "$scratch/notes.log" || { echo "$* does not show the note: $note" >&2; return 1; }
   done
 }

@@ -165,6 +165,7 @@ func (sc *Scene) createOn(ctx context.Context, name string, configs map[string]*
 func (sc *Scene) Fault(line string) (id string) {
 	rule, err := fault.Parse(line)
 	sc.must(err)
+	rule.Idle = "" // a scene sends no idle commits, so its learners need not meet this key
 	id, err = sc.stage.faults.Add(rule)
 	sc.must(err)
 	sc.Breaks("network", "%s", rule)

@@ -165,6 +165,9 @@ func (t *trial) injectRule(ctx context.Context, faults *fault.Set, line string) 
 	if err != nil {
 		return nil, err
 	}
+	if rule.Idle == "no" { // the number of a step counts idle requests, too
+		rule.Idle = "any"
+	}
 	id, err := faults.Add(rule)
 	if err != nil {
 		return nil, err

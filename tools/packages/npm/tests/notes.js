@@ -16,8 +16,9 @@ module.exports = ({ it }) => {
     assert.deepEqual(await kafka.records('orders'), [])
     execFileSync('oncelog', ['produce', 'orders', '-b', kafka.bootstrap], { input: 'late\n', env: { PATH } })
   })
-  it('kills a broker without clients', async () => {
+  it('kills a broker that has no work', async () => {
     const kafka = await oncelog.start()
+    execFileSync('oncelog', ['topic', 'list', '-b', kafka.bootstrap], { env: { PATH } })
     await kafka.fault('kill node=1') // its note comes after the test
   })
 }

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from oncelog.api import _cleanup_timeout, _warn, ask
+from oncelog.api import _cleanup_timeout, ask
 
 
 @dataclass(eq=False)
@@ -15,7 +15,7 @@ class Rule:
     console: str
     id: str
     ended_early: bool = False
-    """The rule is over, but is kept until its test ends, for the note about an outage that no client has met."""
+    """The rule is over, but is kept until its test ends, for a last check, such as whether a client has connected."""
 
 
 _active: list[Rule] = []
@@ -46,10 +46,7 @@ def end(rules: Iterable[Rule], *, early: bool = False) -> list[str]:
         try:
             ask(rule.console, "POST", path, socket_timeout=timeout, early="true" if early else None)
         except (RuntimeError, OSError) as error:
-            if rule.ended_early:
-                _warn(f"could not check whether a client has met fault rule {rule.id}: {error}", may_fail=False)
-            else:
-                problems.append(str(error))
+            problems.append(str(error))
             continue
         if early:
             rule.ended_early = True

@@ -17,18 +17,23 @@ def test_pytest_shows_the_notes_of_passing_tests(pytester: pytest.Pytester, opti
     pytester.makefile(".jsonl", idle=IDLE)
     pytester.makepyfile(
         test_shop="""
-import oncelog, pytest
+import subprocess, oncelog, pytest
+
+def connect(kafka):
+    subprocess.run([oncelog.BINARY, "topic", "list", "-b", kafka.bootstrap], check=True)
 
 @pytest.mark.oncelog("--fixture", "idle.jsonl")
 def test_waits(kafka):
     kafka.wait_for("billing", topic="orders")
 
 def test_kills(kafka):
+    connect(kafka)
     kafka.fault("kill node=1")
 
 @pytest.fixture(scope="session")
 def paused():
     with oncelog.start() as broker:
+        connect(broker)
         broker.fault("pause node=1")
         yield
 
@@ -40,14 +45,14 @@ def test_pauses(paused):
     result.assert_outcomes(passed=3, warnings=3)
     result.stdout.fnmatch_lines(
         [
-            "*test_shop.py:5: RuntimeWarning: oncelog: the wait has checked nothing*",
+            "*test_shop.py:8: RuntimeWarning: oncelog: the wait has checked nothing*",
             "test_shop.py::test_kills",
-            "*no client has ever connected*",
+            "*may have tested nothing*",
         ]
     )
 
 
-def test_the_note_of_an_outage_waits_for_the_end_of_the_test(pytester: pytest.Pytester) -> None:
+def test_the_verdict_on_an_outage_waits_for_the_end_of_the_test(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         test_outage="""
 import subprocess, oncelog
@@ -64,8 +69,8 @@ def test_checks_nothing(kafka):
 """
     )
     result = pytester.runpytest_subprocess()
-    result.assert_outcomes(passed=2, warnings=1)
-    result.stdout.fnmatch_lines(["test_outage.py::test_checks_nothing", "*no client has ever connected*"])
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(["*_ test_checks_nothing _*", "*no client has ever connected*"])
 
 
 def test_a_program_shows_a_note_although_warnings_are_errors(pytester: pytest.Pytester) -> None:

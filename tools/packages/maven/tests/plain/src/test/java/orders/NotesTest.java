@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -22,7 +23,7 @@ class NotesTest {
     @Test
     void printsTheNotesOfAPassingTest() {
         assertLinesMatch(
-                Stream.of(".*the wait has checked nothing.*", ".*no client has ever connected.*"),
+                Stream.of(".*the wait has checked nothing.*", ".*may have tested nothing.*"),
                 Run.standardErrorOf(ChecksNothing.class).lines().filter(line -> line.startsWith("oncelog: note: ")));
     }
 
@@ -41,11 +42,9 @@ class NotesTest {
     }
 
     @Test
-    void printsTheNoteOfAnOutageAtTheEndOfTheTest() {
+    void judgesAnOutageAtTheEndOfTheTest() {
         assertEquals(List.of(), Run.standardErrorOf(Recovers.class).lines().filter(line -> line.contains("tested nothing")).toList());
-        assertLinesMatch(
-                Stream.of(".*tested nothing.*"),
-                Run.standardErrorOf(EndsAnOutage.class).lines().filter(line -> line.startsWith("oncelog: note: ")));
+        Run.of(EndsAnOutage.class).assertOneFailure(0, "no client has ever connected");
     }
 
     static class EndsAnOutage {
@@ -94,6 +93,9 @@ class NotesTest {
             String idle = "{\"topic\": \"unused\"} {\"group\": \"billing\", \"topic\": \"unused\"}";
             kafka.reset(Files.writeString(directory.resolve("idle.jsonl"), idle));
             kafka.waitFor("billing", "unused");
+            try (var admin = Admin.create(Map.of("bootstrap.servers", kafka.bootstrap()))) {
+                admin.listTopics().names().get();
+            }
             kafka.fault("kill node=1");
         }
     }

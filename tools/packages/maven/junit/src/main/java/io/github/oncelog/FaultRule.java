@@ -8,8 +8,8 @@ final class FaultRule {
     private final Api api;
     private final String id;
     private boolean ended;
-    /** The rule has ended early, and the note about an outage that no client has met waits for the end of the test. */
-    private boolean awaitsNote;
+    /** The rule has ended early, and may still fail at the end of the test, for example if no client has connected. */
+    private boolean awaitsVerdict;
     private Optional<String> neverHappened = Optional.empty();
     private Optional<String> error = Optional.empty();
 
@@ -25,17 +25,17 @@ final class FaultRule {
 
     /** Ends the rule, and keeps the result for {@link #failure}. Later calls do nothing. */
     synchronized void end() {
-        if (!ended || awaitsNote) {
+        if (!ended || awaitsVerdict) {
             askToEnd(false);
         }
-        awaitsNote = false;
+        awaitsVerdict = false;
     }
 
     /** Is like {@link #end} for a test that goes on, and calls that at its end. */
     synchronized void endEarly() {
         if (!ended) {
             askToEnd(true);
-            awaitsNote = failure(true).isEmpty();
+            awaitsVerdict = failure(true).isEmpty();
         }
     }
 
@@ -46,11 +46,7 @@ final class FaultRule {
             neverHappened = api.endFault(id, early);
         } catch (IOException | InterruptedException e) {
             interrupted |= e instanceof InterruptedException;
-            if (awaitsNote) {
-                System.err.println("oncelog: note: could not check whether a client has met fault rule " + id + ": " + e);
-            } else {
-                error = Optional.of("cannot end fault rule " + id + ": " + e);
-            }
+            error = Optional.of("cannot end fault rule " + id + ": " + e);
         }
         if (interrupted) {
             Thread.currentThread().interrupt();

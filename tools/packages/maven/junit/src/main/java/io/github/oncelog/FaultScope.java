@@ -90,7 +90,7 @@ final class FaultScope {
         List<FaultRule> rules = scopes.stream().flatMap(scope -> scope.takeRules(api).stream()).toList();
         rules.forEach(FaultRule::endEarly);
         synchronized (current) {
-            current.endedEarly.addAll(rules);
+            rules.stream().filter(rule -> rule.failure(true).isEmpty()).forEach(current.endedEarly::add);
         }
         check(rules, true);
     }
@@ -128,8 +128,9 @@ final class FaultScope {
         synchronized (OPEN) {
             OPEN.remove(this);
         }
+        rules.addAll(endedEarly);
+        endedEarly.clear();
         rules.forEach(FaultRule::end);
-        endedEarly.forEach(FaultRule::end);
         reads.forEach(TopicRead::end);
         check(rules, mustHappen);
     }
