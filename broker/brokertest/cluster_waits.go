@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/testkit/await"
 )
 
 // WaitFor waits until a group has read the topics, as [Server.WaitFor] does. At least one broker must run.
@@ -29,6 +31,11 @@ func (c *Cluster) WaitForTransaction(ctx context.Context, id string) (committed 
 		return s.WaitForTransaction(ctx, id)
 	}
 	return false, errNoneRuns
+}
+
+// WaitForHit waits until a rule has hit, as [Server.WaitForHit] does.
+func (c *Cluster) WaitForHit(ctx context.Context, rule string) error {
+	return (&await.Cluster{Faults: &c.faults.rules}).Hit(ctx, rule)
 }
 
 // Records returns the committed records of a topic, as [Server.Records] does. At least one broker must run.

@@ -42,6 +42,12 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 	return committed, err
 }
 
+// WaitForHit waits until a rule has hit, so that the test can act at that step of its service. rule
+// is the text that was passed to Fault. At the timeout, the error says what the rule has seen.
+func (s *Server) WaitForHit(ctx context.Context, rule string) error {
+	return (&await.Cluster{Faults: &s.faults.rules}).Hit(ctx, rule)
+}
+
 // Records returns the records of a topic that a read_committed consumer gets, sorted by partition
 // and offset. With a count, it first waits until there are that many, and returns all that are there.
 // With a count of 0, it returns an error if the topic does not exist. It then waits up to 2 s for open

@@ -73,12 +73,18 @@ func (r *activeRule) endLocked() {
 // checkHappened returns an error that names the reason if the fault of r has not happened as often as it says.
 // wasActive is false if the rule was removed before its test ended.
 func (r *activeRule) checkHappened(wasActive bool) error {
-	var reason string
 	switch happened := r.Hits - r.failed; {
 	case happened > 0 && happened < r.Rule.Times && r.Rule.Chance == 0:
 		return fmt.Errorf("the fault %q happened only %d of %d times. For any number of times, write times=all", r.Rule, happened, r.Rule.Times)
 	case happened > 0:
 		return nil
+	}
+	return fmt.Errorf("the fault %q never happened: %s", r.Rule, r.whyNever(wasActive))
+}
+
+// whyNever returns the reason why the fault of r has not happened once.
+func (r *activeRule) whyNever(wasActive bool) (reason string) {
+	switch {
 	case r.failed > 0:
 		reason = r.reason
 	case !wasActive:
@@ -88,7 +94,7 @@ func (r *activeRule) checkHappened(wasActive bool) error {
 	default:
 		reason = "no request matched the rule. " + r.missed.reason(&r.Rule)
 	}
-	return fmt.Errorf("the fault %q never happened: %s", r.Rule, reason)
+	return reason
 }
 
 // Finished returns a channel that is closed when Set.Finish or Set.End ends the rule of h. A fault that waits for a time stops

@@ -241,3 +241,28 @@ func fill(v reflect.Value) {
 		}
 	}
 }
+
+// A waitError is the error of Set.Wait. It wraps that of the context, without its words.
+type waitError struct {
+	text  string
+	cause error
+}
+
+func (e waitError) Error() string { return e.text }
+func (e waitError) Unwrap() error { return e.cause }
+
+// unmetWait returns the error of a wait for n hits of r that cause has ended.
+func (s *Set) unmetWait(r *activeRule, n int64, cause error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var seen string
+	switch {
+	case r.undone > 0:
+		seen = "its fault is still in progress, and counts when it is over"
+	case r.Hits > r.failed:
+		seen = fmt.Sprintf("the rule matched %d of the requests", r.Matched)
+	default:
+		seen = r.whyNever(true)
+	}
+	return waitError{fmt.Sprintf("rule %s (%s) has hit %d times, but not yet %d: %s", r.ID, r.Line, r.Hits, n, seen), cause}
+}

@@ -293,7 +293,7 @@ func (s *Set) Hits(id string) []Hit {
 }
 
 // Wait blocks until the fault rule id has at least n completed hits (triggered faults). It returns an error if the rule
-// does not exist or ctx ends first.
+// does not exist or ctx ends first. The latter says what the rule has seen.
 func (s *Set) Wait(ctx context.Context, id string, n int64) error {
 	for {
 		s.mu.Lock()
@@ -302,7 +302,8 @@ func (s *Set) Wait(ctx context.Context, id string, n int64) error {
 			s.mu.Unlock()
 			return fmt.Errorf("rule %q: %w", phrase.Shorten(id, maxQuoted), ErrNoRule)
 		}
-		hits, moved := s.rules[at].Hits, s.changedLocked()
+		r := s.rules[at]
+		hits, moved := r.Hits, s.changedLocked()
 		s.mu.Unlock()
 		if hits >= n {
 			return nil
@@ -310,7 +311,7 @@ func (s *Set) Wait(ctx context.Context, id string, n int64) error {
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			return fmt.Errorf("rule %s has hit %d times, but not yet %d: %w", id, hits, n, ctx.Err())
+			return s.unmetWait(r, n, ctx.Err())
 		}
 	}
 }

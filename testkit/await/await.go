@@ -12,6 +12,7 @@
 //	unstable.go     the transactions at which such a read stops
 //	late.go         records that arrive after a read; reads.go remembers reads and waits
 //	transaction.go  a transaction has ended
+//	hit.go          a fault rule has hit
 //	commits.go      the client has had the response to its last commit, despite a fault
 //	failover.go     follows coordinators and leaders that fail
 //	status.go       the facts for the message of a timeout

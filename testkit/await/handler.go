@@ -61,6 +61,7 @@ type handler struct {
 //	                                                  without a count, a missing topic has the status 404
 //	GET /api/wait/unread?topic=receipts               returns 204, with a note if the topic has grown since the last read or wait
 //	GET /api/wait/transaction?id=pay-1                returns an Ended
+//	GET /api/wait/hit?rule=drop+api=EndTxn            returns 204 once the active rule with that text has hit
 //
 // At the timeout, the status is 504, and the error names the unmet condition. The header Oncelog-Note carries the texts
 // of Cluster.Note.
@@ -70,6 +71,7 @@ func Handler(reach []kgo.Opt, events *event.Ring, faults *fault.Set) http.Handle
 	mux.HandleFunc("GET /api/wait/group", h.serve(waitForGroup))
 	mux.HandleFunc("GET /api/wait/records", h.serve(waitForRecords))
 	mux.HandleFunc("GET /api/wait/transaction", h.serve(waitForTransaction))
+	mux.HandleFunc("GET /api/wait/hit", h.serve(waitForHit))
 	mux.HandleFunc("GET /api/wait/unread", h.serve(noteUnread))
 	return mux
 }
@@ -257,6 +259,14 @@ func waitForTransaction(ctx context.Context, c *Cluster, r *http.Request) (any, 
 	}
 	committed, err := c.Transaction(ctx, id)
 	return Ended{committed}, err
+}
+
+func waitForHit(ctx context.Context, c *Cluster, r *http.Request) (any, error) {
+	rule := r.FormValue("rule")
+	if rule == "" {
+		return nil, badRequestf("rule is missing: add ?rule= with the text of an active rule")
+	}
+	return nil, c.Hit(ctx, rule)
 }
 
 func numberIn(name, text string, lowest, highest int) (int, error) {

@@ -71,7 +71,7 @@ func heavyCalls() map[string][]heavyCall {
 		"POST /api/group/offsets": {{"/api/group/offsets", `{"group": "moved", "topics": ["TOPIC"], "to": "@1"}`}},
 		"DELETE /api/topic":       nil, "DELETE /api/topic/records": nil,
 
-		"GET /api/wait/unread": nil, "GET /api/wait/transaction": nil,
+		"GET /api/wait/unread": nil, "GET /api/wait/transaction": nil, "GET /api/wait/hit": nil,
 		"GET /api/clock": nil, "POST /api/clock": nil, "POST /api/records/{end}": nil,
 		"POST /api/records/workers/{worker}/{do}": nil, "GET /api/faults": nil, "POST /api/faults": nil, "GET /api/faults/{id}/hits": nil,
 		"POST /api/faults/{id}/next": nil, "DELETE /api/faults/{id}": nil, "DELETE /api/faults": nil, "GET /api/hits": nil,

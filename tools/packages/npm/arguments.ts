@@ -61,6 +61,7 @@ const signatures = {
     parameters: [isName, options({ topic: isName, members: isAny, timeout: isAny })]
   },
   waitForTransaction: { usage: 'waitForTransaction(id, { timeout })', parameters: [isName, options({ timeout: isAny })] },
+  waitForHit: { usage: 'waitForHit(rule, { timeout })', parameters: [isName, options({ timeout: isAny })] },
   records: { usage: 'records(topic, count, { timeout })', parameters: [isName, count => !isPlain(count), options({ timeout: isAny })] },
   fault: { usage: 'fault(rule), with all its fields in one text', parameters: [isAny], rest: other => isNoText(other) && !isPlain(other) },
   endFaults: hook('endFaults(), which ends all faults'),

@@ -56,6 +56,8 @@ export interface Broker {
   waitFor(group: string, until: { topic?: string, members?: number } & Patience): Promise<void>
   /** Waits until the id's newest transaction has ended and no longer blocks consumers. Returns whether it was committed. */
   waitForTransaction(transactionalId: string, patience?: Patience): Promise<boolean>
+  /** Waits until a rule has hit, so that the test can act at that step of its service. `rule` is the text that was passed to `fault`. */
+  waitForHit(rule: string, patience?: Patience): Promise<void>
   /**
    * Returns the records of a topic that a `read_committed` consumer gets. With a count, it first waits until there are that many, and
    * returns all that are there. Without one, it fails if the topic does not exist. An open transaction delays the call by up to 2 s,
@@ -166,7 +168,7 @@ export async function start(...flags: string[]): Promise<Broker> {
   })
 }
 
-type Requests = Pick<Broker, 'send' | 'waitFor' | 'waitForTransaction' | 'records' | 'clock' | 'clear' | 'reset'>
+type Requests = Pick<Broker, 'send' | 'waitFor' | 'waitForTransaction' | 'waitForHit' | 'records' | 'clock' | 'clear' | 'reset'>
 
 /** Returns the methods of a broker that each send one request to its page. */
 function requestsTo(console: string, reads: Reads, problems: Problems): Requests {
@@ -181,6 +183,9 @@ function requestsTo(console: string, reads: Reads, problems: Problems): Requests
     async waitForTransaction(id, { timeout } = {}) {
       const answer = await ask(console, 'GET', '/api/wait/transaction', { id, ...within(timeout) })
       return (JSON.parse(answer) as { committed: boolean }).committed
+    },
+    async waitForHit(rule, { timeout } = {}) {
+      await ask(console, 'GET', '/api/wait/hit', { rule, ...within(timeout) })
     },
     async records(topic, count = 0, { timeout } = {}) {
       if (console !== '') reads.add(topic)

@@ -64,6 +64,17 @@ grep -q 'Late metadata: rdkafka was told that the new topic orders is unknown' "
 snippet python 'Repair it' strict.md >>race.py
 ONCELOG_STRICT=1 pytest -q -W error race.py
 
+crash='Crash your service at a chosen step'
+snippet python "$crash" faults.md >test_crash.py
+cp "$examples/shop.py" .
+fails "assert \[\] == \[b'order-1'\]" pytest test_crash.py
+repair=$(snippet diff "$crash" faults.md)
+python - "$(sed -n 's/^-//p' <<<"$repair")" "$(sed -n 's/^+//p' <<<"$repair")" <<<'import sys, pathlib
+service = pathlib.Path("shop.py")
+service.write_text(service.read_text().replace(*sys.argv[1:]))'
+pytest -q -W error test_crash.py
+ONCELOG_STRICT=1 pytest -q -W error test_crash.py
+
 differs="assert \[b'paid order"
 variant billing.py 's/^    producer.send.*/&\n&/' # duplicates
 fails "$differs" pytest test_billing.py

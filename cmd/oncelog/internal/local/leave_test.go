@@ -22,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/memnet"
+	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
 )
 
@@ -49,6 +50,7 @@ var departures = []departure{
 	{"GET /api/wait/group", nil, "GET /api/wait/group?group=billing&topic=orders"},
 	{"GET /api/wait/group", []string{processor}, "GET /api/wait/group?group=billing-{n}&topic=orders"},
 	{"GET /api/wait/transaction", []string{openOrder}, "GET /api/wait/transaction?id=page"},
+	{"GET /api/wait/hit", []string{heldProduce}, "GET /api/wait/hit?rule=hold+api=Produce+times=1"},
 	{"POST /api/records", nil, `POST /api/records {"topic": "orders", "value": "o", "transaction": "commit"}`},
 	{"POST /api/records", []string{"DELETE /api/faults", heldProduce}, sendOrder},
 	{"POST /api/records/{end}", []string{openOrder}, "POST /api/records/commit"},
@@ -188,6 +190,7 @@ func (s *site) openCluster() http.Handler {
 	})
 	mux := http.NewServeMux()
 	mux.Handle("/api/", page)
+	mux.Handle("/api/wait/hit", await.Handler(nil, nil, rules)) // the cluster does not have this proxy's rules
 	mux.Handle("/", proxy.BeforeRegistry(rules, c.Registry()))
 	return mux
 }

@@ -59,6 +59,7 @@ var operations = []operation{
 		"topic* timeout", nil, nil, "/api/wait/unread?topic=orders", ""},
 	{"GET /api/wait/group", "Waits until a group has read topics, or has a number of members.",
 		"group* topic members timeout", nil, nil, "/api/wait/group?group=billing&members=0", ""},
+	{"GET /api/wait/hit", "Waits until the active fault rule with this text has hit.", "rule* timeout", nil, nil, "", ""},
 	{"GET /api/wait/transaction", "Waits until the newest transaction of a transactional id has ended.",
 		"id* timeout", nil, await.Ended{}, "", ""},
 	{"GET /api/clock", "Says how far the clock of the brokers is ahead.", "", nil, local.Clock{}, "/api/clock", ""},

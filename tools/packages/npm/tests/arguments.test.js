@@ -14,7 +14,7 @@ test('an argument that a method cannot use is an error, and the call has no effe
     ['waitFor', 'billing', { topic: ['orders', 'receipts'] }], ['waitFor', 'billing', { topic: /orders/ }],
     ['waitFor', 'billing', 'orders'], ['waitFor', { groupId: 'billing' }, { members: 0 }], ['waitForTransaction', 'billing', 100],
     ['records', 'orders', 1, 100], ['records', 'orders', { timeout: 100 }], ['records', 'orders', 1, { timeoutMs: 100 }],
-    ['records', { topic: 'orders' }], ['records', null],
+    ['records', { topic: 'orders' }], ['records', null], ['waitForHit', 'drop', 100],
     ['fault', 'drop', 'topic=orders'], ['fault', 'drop', { times: 2 }], ['endFaults', 'drop'], ['clock', '1h', '30m'], ['problems', 1]
   ]
   for (const [method, ...given] of calls) {

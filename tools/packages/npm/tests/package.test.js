@@ -59,6 +59,18 @@ test('a read hides no record, and a check of nothing fails', async () => {
   await kafka.stop()
 })
 
+test('a test can wait for the hit of its rule', async () => {
+  const kafka = await oncelog.start()
+  const produce = topic => execFileSync('node_modules/.bin/oncelog', ['produce', topic, '-b', kafka.bootstrap], { input: 'a\n' })
+  const rule = 'lose-response api=Produce topic=receipts'
+  await kafka.fault(rule)
+  produce('orders')
+  await assert.rejects(kafka.waitForHit(rule, { timeout: 100 }), /had topic=orders/)
+  produce('receipts')
+  await kafka.waitForHit(rule)
+  await kafka.stop()
+})
+
 test('a frozen broker does not hold back the end of a test', { timeout: 30_000 }, async () => {
   const kafka = await oncelog.start()
   await kafka.fault('drop api=Produce topic=orders')

@@ -114,6 +114,13 @@ class Broker:
         answer = ask(self.console, "GET", "/api/wait/transaction", timeout=timeout, id=transactional_id)
         return bool(json.loads(answer)["committed"])
 
+    def wait_for_hit(self, rule: str, *, timeout: float = 30) -> None:
+        """Wait until a rule has hit, so that the test can act at that step of its service.
+
+        ``rule`` is the text that was passed to ``fault``.
+        """
+        ask(self.console, "GET", "/api/wait/hit", timeout=timeout, rule=rule)
+
     def records(self, topic: str, count: int = 0, *, timeout: float = 30) -> list[Record]:
         """Return the records of a topic that a ``read_committed`` consumer gets.
 

@@ -91,6 +91,7 @@ def _parameter(name: str, value: object) -> object:
 _WAITS = {
     "/api/wait/group": "wait_for",
     "/api/wait/transaction": "wait_for_transaction",
+    "/api/wait/hit": "wait_for_hit",
     "/api/wait/records": "records",
 }
 

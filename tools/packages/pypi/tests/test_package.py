@@ -4,6 +4,7 @@ import asyncio
 import json
 import multiprocessing
 import os
+import subprocess
 from urllib.request import urlopen
 
 import pytest
@@ -112,6 +113,18 @@ def test_a_hold_that_holds_nothing_has_not_happened(kafka, rule):
     kafka.fault(rule)
     with pytest.raises(AssertionError, match="never happened: no transaction"):
         kafka.end_faults()
+
+
+def test_waits_for_a_hit(kafka):
+    rule = "lose-response api=Produce topic=receipts"
+    kafka.fault(rule)
+    subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"a", check=True)
+    with pytest.raises(TimeoutError, match="had topic=orders"):
+        kafka.wait_for_hit(rule, timeout=0.1)
+    with subprocess.Popen([oncelog.BINARY, "produce", "receipts", "-b", kafka.bootstrap], stdin=subprocess.PIPE) as one:
+        one.stdin.write(b"a")
+        one.stdin.close()
+        kafka.wait_for_hit(rule)
 
 
 def test_a_wrong_rule_is_rejected(kafka):

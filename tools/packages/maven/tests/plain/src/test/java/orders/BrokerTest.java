@@ -43,6 +43,17 @@ class BrokerTest {
         assertTrue(e.getMessage().contains("did you mean dead-letters?"), e.getMessage());
     }
 
+    @Test
+    void waitsForAHit(@Oncelog Broker kafka) throws Exception {
+        String rule = "lose-response api=Produce topic=hit";
+        kafka.fault(rule);
+        Clients.stores(kafka, "missed");
+        MissingException e = assertThrows(MissingException.class, () -> kafka.waitForHit(rule, Duration.ofMillis(100)));
+        assertTrue(e.getMessage().contains("had topic=missed"), e.getMessage());
+        Clients.stores(kafka, "hit");
+        kafka.waitForHit(rule);
+    }
+
     /** A terminal sends Ctrl-C to the JVM's process group, and shutdown hooks such as Spring's still need the broker then. */
     @Test
     void isOutsideTheProcessGroupOfTheJvm(@Oncelog Broker kafka) throws Exception {

@@ -177,6 +177,20 @@ public final class Broker {
     }
 
     /**
+     * Waits until a rule has hit, so that the test can act at that step of its service.
+     *
+     * @param rule the text that was passed to {@link #fault}
+     */
+    public void waitForHit(String rule) throws IOException, InterruptedException {
+        waitForHit(rule, DEFAULT_TIMEOUT);
+    }
+
+    /** Like {@link #waitForHit(String)}, with a timeout. */
+    public void waitForHit(String rule, Duration timeout) throws IOException, InterruptedException {
+        api().await(timeout, "/api/wait/hit", "rule", rule);
+    }
+
+    /**
      * Returns the records of a topic that a {@code read_committed} consumer gets, as text. For other data, use
      * {@link #binaryRecords(String)}. An open transaction delays the call by up to 2 s, or until the timeout if committed records
      * lie behind it.
