@@ -61,6 +61,7 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 		case one.isMistaken(): // the sentence of its own event repeats the broker's mistake
 			found = append(found, aboutBatch(Lost, ReusedID, one.Event, one.write))
 		case one.Result == history.Rejected: // the client got an error, which is explained as a rejection
+		case one.Result == history.Dropped && one.isUncommitted(a.history):
 		case one.Records != nil && listed[records]:
 		case one.fate == fateOtherHeaders:
 			x := aboutBatch(Unknown, NeverArrived, one.Event, one.Event, one.write)
@@ -89,6 +90,28 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 // isMistaken reports whether the broker took the batch for a retry, although it was none.
 func (a *attempt) isMistaken() bool {
 	return a.Result == history.TakenForRetry && a.fate == fateMissing
+}
+
+// isUncommitted reports whether the batch was sent for a transaction that is open or aborted. No
+// read_committed consumer would have got it, so its absence is no loss. If the program passes the
+// transaction's input nevertheless, that is an InputPassed.
+func (a *attempt) isUncommitted(h *history.History) bool {
+	if a.TransactionalID == "" {
+		return false
+	}
+	ofID := func(t *history.Transaction) bool { return t.ID == a.TransactionalID }
+	if t := history.Last(h.Transactions, func(t *history.Transaction) bool {
+		return ofID(t) && t.Begin.Before(a.Event) && t.Begin.SameEpoch(a.Event)
+	}); t != nil {
+		return !t.Committed
+	}
+	// Under TV2, the coordinator does not learn of a transaction whose first request is dropped, so no
+	// other rule checks its input. A new producer begins at the offsets of the last committed one.
+	next := history.First(h.Transactions, func(t *history.Transaction) bool { return ofID(t) && t.Begin.After(a.Event) })
+	restart := history.First(history.After(h.Fences, a.Event), func(f *history.Fence) bool {
+		return f.TransactionalID == a.TransactionalID && f.ByClient
+	})
+	return h.SendsOffsets(a.TransactionalID) && (next == nil || restart != nil && restart.Before(next.Begin))
 }
 
 // amend adds to the explanation of a rejected request what the logs and the cluster show: whether its records were stored by

@@ -88,6 +88,12 @@ func (p *readership) whyRepeated(f readers.Finding) reason {
 			clientOf(after), after.First)
 		return reason{cause: Repositioned, text: text}
 	}
+	last := history.Last(between(p.commits(after.Group), before.Began.At, f), (*history.Commit).TookEffect)
+	if isKnownMember := after.Member != "" && p.missing == ""; isKnownMember && last != nil && last.Offset > after.First {
+		text := fmt.Sprintf("the group had committed offset %d, but %s began at offset %d without fetching that offset. "+
+			"A client does that if its program sets the position", last.Offset, clientOf(after), after.First)
+		return reason{Repositioned, text, "", evidence{last.Event}}
+	}
 	return reason{cause: Unexplained}
 }
 

@@ -49,6 +49,8 @@ type Range struct {
 	ending  readers.Ending // of the consumer that was sent the records before
 	subject event.Event    // its time and names, for sorting and filters
 	from    *candidate     // nil for a stuck group and a partial transaction
+
+	wasCommitted bool // the group had committed past First before it was sent that record again
 }
 
 // start returns a phrase such as "offset 3 of orders-0".
@@ -366,7 +368,7 @@ func (c *candidate) explain() Explanation {
 		}
 	default:
 		why, r.habit = c.in.judgeRepeat(c.Finding)
-		r.ending = c.Ending()
+		r.ending, r.wasCommitted = c.Ending(), c.in.wasCommitted(c.Finding)
 		r.title = fmt.Sprintf("%s sent to %s again", subject, nameOf(c.reader))
 		r.Text = fmt.Sprintf("offset %d was sent to %s %s, and to %s %s",
 			c.First, clientOf(c.Before), sentTime(c.Before, c.First), clientOf(c.After), sentTime(c.After, c.First))

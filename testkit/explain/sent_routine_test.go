@@ -462,3 +462,31 @@ func TestAConsumerThatStopsAtTheLastRecordIsNotOneShort(t *testing.T) {
 		wantNone(t, text, "offset + 1")
 	})
 }
+
+// kcat -G does so with -o beginning.
+func TestAMemberThatIgnoresTheCommittedOffset(t *testing.T) {
+	const note = "may have got each record only once"
+	for committed, want := range map[bool]explain.Cause{true: explain.Repositioned, false: explain.Unexplained} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, keepForever)
+			s.sendValues(0, 1, "a", "b", "c")
+			first := s.consume("g", "g-1")
+			if committed {
+				s.must(first.commit())
+			}
+			first.Close()
+			tick()
+			epoch := s.beats("second", "", 0)
+			time.Sleep(time.Second)
+			s.beats("second", "", epoch)
+			tick()
+			s.fetchAt("app", 0)
+			s.wantRepeat(want)
+			_, text := s.summary(s.ring.Kept(), 5)
+			hasCause := strings.Contains(text, "the group had committed offset 3, but app began at offset 0 without fetching that offset")
+			if hasCause != committed || strings.Contains(text, note) == committed {
+				t.Errorf("committed: %t, got:\n%s", committed, text)
+			}
+		})
+	}
+}

@@ -215,7 +215,7 @@ func entryText(entry []Explanation) string {
 		writeLines(&b, "count", lines...)
 	}
 	writeLines(&b, "do", advice...)
-	if first.Problem == Redelivered {
+	if first.Problem == Redelivered && !first.Range.wasCommitted {
 		writeLines(&b, "note", "sent does not mean processed: consumers fetch ahead, so the program may have got each record only once")
 	}
 	return b.String()

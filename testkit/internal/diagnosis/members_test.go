@@ -146,7 +146,13 @@ func TestMembersWithoutRecordsAreExplainedButNoTrouble(t *testing.T) {
 		s.join("classic", "second", kgo.ConsumeTopics("wide"))
 		s.wantHealthy("!nothing was written")
 		s.must(s.tool.ProduceSync(s.Context(), &kgo.Record{Topic: "wide"}).FirstErr())
-		s.wantHealthy("nothing was written to the partitions of member")
+		s.wantHealthy("nothing was written to the partitions of member", "use more keys")
+	})
+	withEvents(t, "an empty topic", func(s stage) {
+		s.must(s.server.EnsureTopic(s.Context(), "refunds", 1))
+		s.join("classic", "first")
+		s.join("classic", "second", kgo.ConsumeTopics("refunds"))
+		s.wantHealthy("nothing was written to the partitions of member", "!more keys")
 	})
 }
 

@@ -131,6 +131,9 @@ func activity(f *facts) finding {
 	// A consumer that cannot deserialize a record also stops reading its other partitions.
 	stopped := slices.IndexFunc(f.Unread, func(p progress.Place) bool { return strings.HasSuffix(f.activityIn(p).text, fetchesNoMore) })
 	found := f.activityIn(f.Unread[max(stopped, 0)])
+	if t := f.ownOpenTransaction(); t != nil && found.text != "" && stopped < 0 {
+		found = f.withOpenTransaction(found, t)
+	}
 	if f.advanced > 0 {
 		found.text = strings.TrimSuffix("it last committed a new offset "+f.ago(f.advanced)+"; "+found.text, "; ")
 	}

@@ -227,14 +227,17 @@ func emptyPartitions(f *facts) finding {
 	if !f.dividesPartitions() || !f.hasRecords(func(p progress.Place) bool { return f.Owner(p) != nil }) {
 		return finding{}
 	}
+	var found finding
 	for _, m := range f.Members {
-		if len(m.Assigned) > 0 && !f.hasRecords(func(p progress.Place) bool { return m.Assigned.Lookup(p.Topic, p.Partition) }) {
-			return finding{
-				text:   "nothing was written to the partitions of " + f.memberText(&m),
-				do:     "to spread the records, use more keys: records with one key, or a short run without keys, go to one partition",
-				remark: true,
-			}
+		if len(m.Assigned) == 0 || f.hasRecords(func(p progress.Place) bool { return m.Assigned.Lookup(p.Topic, p.Partition) }) {
+			continue
 		}
+		own := finding{text: "nothing was written to the partitions of " + f.memberText(&m), remark: true}
+		if f.hasRecords(func(p progress.Place) bool { return len(m.Assigned[p.Topic]) > 0 }) { // keys spread records only within a topic
+			own.do = "to spread the records, use more keys: records with one key, or a short run without keys, go to one partition"
+			return own
+		}
+		found = cmp.Or(found, own)
 	}
-	return finding{}
+	return found
 }

@@ -9,7 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/internal/shell"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
@@ -67,6 +70,47 @@ func pendingOffsets(f *facts) finding {
 	}
 	const text = "its offset for %s is pending in %s; a consumer that starts there and asks for stable offsets waits for it"
 	return finding{text: fmt.Sprintf(text, placesText(f.pending), f.pendingIn)}
+}
+
+// ownOpenTransaction returns the newest open transaction of the group's program, or nil. Before its
+// first offsets, only the client id shows whose it is.
+func (f *facts) ownOpenTransaction() *history.Transaction {
+	return history.Last(f.history.Transactions, func(t *history.Transaction) bool {
+		isMember := func(m progress.Member) bool { return m.Client == t.Begin.Client }
+		isOwn := f.transactionalIDs[t.ID] || !f.history.SendsOffsets(t.ID) && slices.ContainsFunc(f.Members, isMember)
+		return isOwn && t.End == nil && t.Begin.After(f.history.LastReset())
+	})
+}
+
+// withOpenTransaction corrects a finding about records that are not committed. The program is in the
+// open transaction t, which may be about to commit them, so no advice on commits is founded.
+func (f *facts) withOpenTransaction(found finding, t *history.Transaction) finding {
+	if found.do == oneShort || found.do == neverCommits {
+		found.do = ""
+	}
+	last := t.Begin.At
+	if b := history.Newest(t.Batches); b != nil {
+		last = b.At
+	}
+	if f.since(last) <= patience || f.haveAllEnded() {
+		return found
+	}
+	found.text += fmt.Sprintf("; %s has not gone on with the open transaction %s for %s",
+		cmp.Or(t.Begin.Client, "a producer"), t.ID, Seconds(f.since(last)))
+	if f.hasLostConnection(t) {
+		found.do = cmp.Or(found.do, "a fault has closed one of its connections, after which some libraries hang in a transaction; see "+
+			manual.URL+"guides/troubleshooting.md#client-libraries")
+	}
+	return found
+}
+
+// hasLostConnection reports whether a fault rule has closed a connection of the producer of t, or killed
+// a broker, since the last reset.
+func (f *facts) hasLostConnection(t *history.Transaction) bool {
+	return slices.ContainsFunc(history.After(f.hits, f.history.LastReset()), func(hit *history.Hit) bool {
+		isClosed := hit.Delivered == event.Dropped && hit.Action != event.Hang
+		return isClosed && hit.Client == t.Begin.Client || hit.State == string(fault.Kill) && hit.Lasting
+	})
 }
 
 // blockerText names the oldest open transaction of p.

@@ -1,0 +1,106 @@
+package explain_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/testkit/explain"
+)
+
+// dropResult lets the worker begin a transaction with a result that never reaches the broker.
+func (p *pipeline) dropResult(withOffset bool) {
+	w := p.workers[0]
+	input := p.poll()
+	p.must(w.producer.BeginTransaction())
+	if withOffset {
+		p.sendOffset(w, input[0]+1)
+	}
+	p.servers[0].Fault(p.t, "drop api=Produce topic=out then=hang")
+	w.producer.Produce(context.Background(), &kgo.Record{Topic: "out", Value: []byte("has a random id")}, nil)
+	time.Sleep(time.Second)
+}
+
+func TestADroppedWriteOfAnUncommittedTransactionIsNoLoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		withOffset bool
+		then       string
+	}{
+		"still open":                {true, ""},
+		"still open, first request": {false, ""},
+		"restarted":                 {true, "restart commit"},
+		"restarted, first request":  {false, "restart commit"},
+	} {
+		underBothProtocols(t, name, func(t *testing.T, tv1 bool) {
+			p := newPipeline(t, 1, tv1)
+			p.play("commit")
+			p.dropResult(c.withOffset)
+			if c.then != "" {
+				p.workers[0].producer.Close() // as if it were killed
+			}
+			p.play(c.then)
+			time.Sleep(time.Second)
+			found, _ := p.why()
+			if text := textOf(t, found...) + p.brief(); strings.Contains(text, "are lost") || strings.Contains(text, "acks=0") {
+				t.Errorf("nothing is lost:\n%s", text)
+			}
+		})
+	}
+}
+
+func TestADroppedWriteOfATransactionCanBeALoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		isFirst, commit bool
+		lostUnderTV1    bool
+	}{
+		"committed":                {false, true, true},
+		"committed, first request": {true, true, true},
+		// Under TV2, the coordinator has never heard of this transaction, so no other entry can be about its input.
+		"given up, first request": {true, false, false},
+	} {
+		underBothProtocols(t, name, func(t *testing.T, tv1 bool) {
+			s := newStage(t, 1, keepForever)
+			p := s.init(map[bool]string{true: "old", false: "new"}[tv1], "pay")
+			if tv1 {
+				s.add(p)
+			}
+			if !c.isFirst {
+				s.must(s.send(p))
+				p.first++
+			}
+			s.servers[0].Fault(t, "drop api=Produce")
+			p.value = "dropped"
+			if _, err := s.client(p.client).Broker(1).Request(t.Context(), p.request()); err == nil {
+				t.Fatal("the request got a response")
+			}
+			if p.value = "next"; c.commit {
+				s.must(s.send(p))
+			}
+			s.must(s.end(p, c.commit))
+			time.Sleep(time.Second)
+			found, _ := s.why()
+			isLoss := func(x explain.Explanation) bool { return x.Problem == explain.Lost && x.Cause == explain.NeverArrived }
+			if want := c.lostUnderTV1 || !tv1; slices.ContainsFunc(found, isLoss) != want {
+				t.Errorf("want a loss: %t, got:\n%s", want, textOf(t, found...))
+			}
+		})
+	}
+}
+
+// The loss is then that of the input, which the abort has not made the program read again.
+func TestInputThatIsPassedAfterADroppedWriteIsReported(t *testing.T) {
+	underBothProtocols(t, "no seek", func(t *testing.T, tv1 bool) {
+		p := newPipeline(t, 1, tv1)
+		p.play("commit")
+		p.dropResult(true)
+		w := p.workers[0]
+		w.producer.Close()
+		w.producer = p.connect(w.name, kgo.TransactionalID(w.name))
+		p.play("commit")
+		p.finds(mismatch{explain.InputPassed, explain.NoSeekBack, 1, 1})
+	})
+}
