@@ -242,7 +242,7 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 			}
 		}
 		hit.Forwarded = event.Repeated
-		outcome, err := p.resend(e.request, frame, node, answered)
+		outcome, err := p.resend(s.dial, e.request, frame, node, answered)
 		if err != nil {
 			hit.Miss(fmt.Sprint("not sent again: ", err))
 			return
@@ -251,10 +251,10 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 	})
 }
 
-// resend sends a request's frame to node on a new connection, and returns a description of the outcome. It waits for
+// resend sends a request's frame to node on a new connection of dial, and returns a description of the outcome. It waits for
 // the response only if answered is true.
-func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bool) (outcome string, err error) {
-	c, _, err := p.dialBroker(p.ctx, node)
+func (p *Proxy) resend(dial dialFunc, r protocol.Request, frame []byte, node int32, answered bool) (outcome string, err error) {
+	c, _, err := p.dialWith(p.ctx, dial, node)
 	if err != nil {
 		return "", err
 	}

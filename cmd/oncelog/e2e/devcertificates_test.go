@@ -7,9 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
 // produceWith writes a record to orders with the named certificate of ca, or with none for "".
@@ -53,5 +57,32 @@ func TestACertificateHasItsOwnPermissionsAlsoWithFaults(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestADuplicateHasThePermissionsOfItsClient(t *testing.T) {
+	t.Parallel()
+	ca := newTestAuthority(t)
+	dev := startWithCertificates(t, ca, "--faults", "ssl.client.auth=required", "super.users=User:CN=broker")
+	admin, err := kgo.NewClient(kgo.SeedBrokers(dev.Bootstrap), kgo.DialTLSConfig(ca.client(t, "broker")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	// She may see the topic, so her client sends a Produce request.
+	mayDescribe := kadm.NewACLs().Topics("orders").Allow("User:CN=alice").AllowHosts().Operations(kadm.OpDescribe)
+	if _, err := kadm.NewClient(admin).CreateACLs(t.Context(), mayDescribe.ResourcePatternType(kadm.ACLPatternLiteral)); err != nil {
+		t.Fatal(err)
+	}
+	wantExit(t, cli.ExitOK, "", "fault", "add", "duplicate api=Produce", "-b", dev.Console)
+	if err := produceWith(t, dev.Bootstrap, ca, "alice"); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Fatalf("alice may not write, but got %v", err)
+	}
+	hits := ""
+	for began := time.Now(); !strings.Contains(hits, "sent again") && time.Since(began) < hangs; {
+		_, hits, _ = execute(t, "", "fault", "hits", "-b", dev.Console)
+	}
+	if _, again, _ := strings.Cut(hits, "sent again"); !strings.Contains(again, "TOPIC_AUTHORIZATION_FAILED") {
+		t.Errorf("the duplicate was not refused:\n%s", hits)
 	}
 }

@@ -183,7 +183,9 @@ func TestVerifyRun(t *testing.T) {
 	code, out, errOut, report := cli.ExitIncomplete, "", "", check.VerdictReport{}
 	for try := 1; code == cli.ExitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
 		report = check.VerdictReport{}
-		code, out, errOut = execute(t, "", "verify", "run", "-b", p.Bootstrap, "--duration", fmt.Sprintf("%ds", 3<<(try-1)), "--lifetime", "2s", "--late", "0.3", "--lost", "0.05", "--cut", "0.05", "--zombies", "0.1", "--settle", "15s", "--history", history, "-o", "json")
+		code, out, errOut = execute(t, "", "verify", "run", "-b", p.Bootstrap, "--duration", fmt.Sprintf("%ds", 3<<(try-1)),
+			"--lifetime", "2s", "--late", "0.3", "--lost", "0.05",
+			"--cut", "0.05", "--zombies", "0.1", "--settle", "15s", "--history", history, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
 			t.Fatalf("exit %d, %v; said:\n%s", code, err, errOut)
 		}
