@@ -33,6 +33,7 @@ var edits = []edit{
 	{files: "runtime/rand.go", function: "rand", prologue: "if simControls(getg()) { return simDraw() }"},
 	{files: "runtime/select.go", function: "selectgo", call: "cheaprandn", instead: "randn"},
 	{files: "runtime/time.go", function: "maybeAdd", call: "cheaprand", instead: "simTimerOrder"},
+	{files: "runtime/select.go", function: "selectgo", call: "blockTimerChan", instead: "simCases(scases).at(casi).blockTimers"},
 
 	// The next goroutine is a random one, because a fixed order would hide races.
 	{files: "runtime/proc.go", function: "runqput", prologue: "if next && simControls(gp) { next = simDraw()%4 != 0 }"},
