@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type guideScenario struct {
 	node      string        // the id of the single broker, if it is not 1
 	ordersOn  int32         // the only broker that has the orders
 	client    string        // of the service, if it is not billing
+	output    string        // the topic of the receipts, if it is not receipts
 	txid      string        // of the service
 	earlier   string        // a rule that the guide adds first
 	midway    bool          // the rule is added while the service has written its receipts, but not committed
@@ -52,15 +54,16 @@ var guideScenarios = map[string][]guideScenario{
 	"close api=Fetch":                plain,
 	"delay api=Fetch idle=no for=2s": plain,
 	"delay api=ListOffsets for=500ms at=request per=connection": plain,
+	"drop api=Produce topic=confirmations then=hang":            {{output: "confirmations"}},
 	"drop api=Produce then=hang":                                plain,
 
-	"error api=EndTxn client=oncelog-conformance code=INVALID_TXN_STATE":      {{txid: "billing", client: "oncelog-conformance"}},
-	"error api=Heartbeat group=billing code=REBALANCE_IN_PROGRESS":            plain,
-	"error api=OffsetCommit group=billing idle=no code=ILLEGAL_GENERATION":    plain,
-	"error api=OffsetCommit group=billing idle=no code=REBALANCE_IN_PROGRESS": plain,
-	"error api=Produce topic=orders code=NOT_ENOUGH_REPLICAS times=3":         plain,
-	"error api=Produce topic=receipts code=TOPIC_AUTHORIZATION_FAILED":        {{}, {txid: "billing"}},
-	"error api=TxnOffsetCommit group=billing code=ILLEGAL_GENERATION":         transactional,
+	"error api=EndTxn client=oncelog-conformance code=INVALID_TXN_STATE":   {{txid: "billing", client: "oncelog-conformance"}},
+	"error api=Heartbeat group=billing code=REBALANCE_IN_PROGRESS":         plain,
+	"error api=OffsetCommit group=billing idle=no code=ILLEGAL_GENERATION": plain,
+	"error api=OffsetCommit group=billing code=REBALANCE_IN_PROGRESS":      plain,
+	"error api=Produce topic=orders code=NOT_ENOUGH_REPLICAS times=3":      plain,
+	"error api=Produce topic=receipts code=TOPIC_AUTHORIZATION_FAILED":     {{}, {txid: "billing"}},
+	"error api=TxnOffsetCommit group=billing code=ILLEGAL_GENERATION":      transactional,
 
 	"error api=OffsetCommit,TxnOffsetCommit group=billing idle=no code=ILLEGAL_GENERATION": {{}, {txid: "billing"}},
 
@@ -81,13 +84,13 @@ var guideScenarios = map[string][]guideScenario{
 	"kill topic=orders":        inCluster,
 	"kill topic=orders for=2s": {{}, {cluster: true}},
 
-	"lose-response api=EndTxn txid=billing*":               {{txid: "billing-1"}},
-	"lose-response api=Fetch node=2 idle=no":               {{cluster: true, ordersOn: 2}},
-	"lose-response api=Fetch topic=orders idle=no":         inCluster,
-	"lose-response api=OffsetCommit group=billing idle=no": plain,
-	"lose-response api=Produce topic=orders":               plain,
-	"lose-response api=Produce topic=receipts":             plain,
-	"lose-response api=Produce topic=reciepts times=1":     {{fails: "never happened"}},
+	"lose-response api=EndTxn txid=billing*":           {{txid: "billing-1"}},
+	"lose-response api=Fetch node=2 idle=no":           {{cluster: true, ordersOn: 2}},
+	"lose-response api=Fetch topic=orders":             inCluster,
+	"lose-response api=OffsetCommit group=billing":     plain,
+	"lose-response api=Produce topic=orders":           plain,
+	"lose-response api=Produce topic=receipts":         plain,
+	"lose-response api=Produce topic=reciepts times=1": {{fails: "never happened"}},
 }
 
 // rulesIn returns the rules in a text: each fault's name with keys behind it, and the argument of a command that adds a rule.
@@ -133,7 +136,7 @@ func TestEachRuleOfTheGuidesHasAScenario(t *testing.T) {
 }
 
 func TestEachRuleOfTheGuidesHitsAndACorrectServicePasses(t *testing.T) {
-	for rule, scenarios := range sweep.Map("lose-response api=OffsetCommit group=billing idle=no", guideScenarios) {
+	for rule, scenarios := range sweep.Map("lose-response api=OffsetCommit group=billing", guideScenarios) {
 		for _, s := range scenarios {
 			s.check(t, rule)
 		}
@@ -152,6 +155,7 @@ func TestACorrectServicePassesWithUnknownMemberID(t *testing.T) {
 }
 
 func (s guideScenario) check(t *testing.T, rule string) {
+	s.output = cmp.Or(s.output, "receipts")
 	t.Run(rule, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			if err := s.play(s.open(t), rule); (err == nil) != (s.fails == "") || !strings.Contains(fmt.Sprint(err), s.fails) {
@@ -170,9 +174,9 @@ func (s guideScenario) open(t *testing.T) *devCluster {
 		properties["node.id"] = s.node
 	}
 	if s.ordersOn == 0 {
-		return openDevCluster(t, brokers, properties, "orders", "receipts")
+		return openDevCluster(t, brokers, properties, "orders", s.output)
 	}
-	c := openDevCluster(t, brokers, properties, "receipts")
+	c := openDevCluster(t, brokers, properties, s.output)
 	c.createOn(s.ordersOn, "orders")
 	return c
 }
@@ -232,7 +236,7 @@ func (s guideScenario) order(c *devCluster) {
 // compareReceipts requires each receipt at least once, and with transactions exactly once.
 func (s guideScenario) compareReceipts(c *devCluster) error {
 	var got []string
-	for _, receipt := range readtest.ToEnd(c, c.client(), kgo.ReadCommitted(), "receipts") {
+	for _, receipt := range readtest.ToEnd(c, c.client(), kgo.ReadCommitted(), s.output) {
 		got = append(got, string(receipt.Value))
 	}
 	if slices.Sort(got); s.txid == "" {
@@ -246,7 +250,7 @@ func (s guideScenario) compareReceipts(c *devCluster) error {
 
 // start starts the service. The channel is closed when that has written its first receipts.
 func (s guideScenario) start(c *devCluster) (*billing, <-chan struct{}) {
-	written, options := make(chan struct{}), []kgo.Opt{kgo.DefaultProduceTopic("receipts"), kgo.DisableAutoCommit()}
+	written, options := make(chan struct{}), []kgo.Opt{kgo.DefaultProduceTopic(s.output), kgo.DisableAutoCommit()}
 	if s.client != "" {
 		options = append(options, kgo.ClientID(s.client))
 	}

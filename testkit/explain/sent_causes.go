@@ -257,6 +257,8 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 	}
 	ending := f.Ending()
 	switch removed := ending.Removal; {
+	case removed != nil && p.history.DismissalOf(removed) != nil:
+		return reason{Rebalanced, "a fault rule removed " + who + " from the group before it committed", safeToRepeat, evidence{removed}}
 	case removed != nil && removed.Action == event.Leave:
 		do := safeToRepeat
 		if p.neverCommits(f.After) {

@@ -192,6 +192,16 @@ var sentCases = []struct {
 		first.Close()
 		s.consume("g", "g-2")
 	}, "g=again/2", explain.CommitFailed},
+	{"a fault rule removes the member", func(s *stage) {
+		first := s.consume("g", "g-1")
+		s.servers[0].Fault(s.t, "error api=Heartbeat code=UNKNOWN_MEMBER_ID")
+		heartbeat := &kmsg.HeartbeatRequest{Group: "g"}
+		heartbeat.MemberID, heartbeat.Generation = first.GroupMetadata()
+		_, err := heartbeat.RequestWith(s.t.Context(), first)
+		s.must(err)
+		first.Close()
+		s.consume("g", "g-2")
+	}, "g=again/2", explain.Rebalanced},
 	{"the response is lost", func(s *stage) {
 		s.servers[0].Fault(s.t, "lose-response api=Fetch")
 		s.consume("g", "g-1")

@@ -107,6 +107,9 @@ func (p *period) stateText(m Member) string {
 }
 
 func (p *period) endingText(e readers.Ending) string {
+	if e.Removal != nil && p.History.DismissalOf(e.Removal) != nil {
+		return "got UNKNOWN_MEMBER_ID from a fault rule"
+	}
 	hasOnlyClosed := e.Removal == nil && (e.Kind == readers.CleanStop || e.Kind == readers.Disconnected)
 	if hasOnlyClosed && (e.MayHaveLeft || p.Partial) {
 		return mayHaveLeft

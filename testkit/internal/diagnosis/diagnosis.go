@@ -7,7 +7,6 @@
 //	transactions.go  the facts and rules about open transactions
 //	diagnosis.go     applies the rules, which are pure functions of the facts
 //	members.go       rules for members that cannot join, are gone, or hold up a rebalance
-//	dismissed.go     the members that a fault rule has removed
 //	subscriptions.go rules that compare subscriptions, assignments and topics
 //	loop.go          the rule for a group that is sent one record again and again
 //	positions.go     rules that compare deliveries and commits

@@ -127,7 +127,7 @@ func GroupBlocker(h *history.History, change *history.Event) *history.Event {
 		return nil
 	}
 	if change.Action != "" && change.Action != event.Expire {
-		return dismissalOf(h, change)
+		return h.DismissalOf(change)
 	}
 	concerns := func(e *history.Event) bool {
 		isOwn := e.Group == change.Group && e.Client == change.Client

@@ -26,7 +26,7 @@ func repeatedRemovals(f *facts) finding {
 	}
 	for _, e := range slices.Backward(f.recent(f.removals, 0)) {
 		same := f.removalsOnConnection(e)
-		if len(same) < 2 || dismissalOf(f.history, e) != nil {
+		if len(same) < 2 || f.history.DismissalOf(e) != nil {
 			continue
 		}
 		verb := "left the group"
@@ -57,7 +57,7 @@ func (f *facts) removalsOnConnection(e *history.Event) (same []*history.Event) {
 		}
 	}
 	for _, removal := range f.removals {
-		if members[removal.Member] && removal.Action == e.Action && removal.At <= e.At && dismissalOf(f.history, removal) == nil {
+		if members[removal.Member] && removal.Action == e.Action && removal.At <= e.At && f.history.DismissalOf(removal) == nil {
 			same = append(same, removal)
 		}
 	}

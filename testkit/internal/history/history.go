@@ -12,6 +12,7 @@
 //	brokers.go       which brokers were down, and which writes their events cover
 //	resets.go        the errors that a reset has caused
 //	clears.go        the records that clears have deleted
+//	dismissals.go    the members that fault rules have removed
 //	deletions.go     when a topic was deleted, and the errors that this has caused
 //	parts.go         what has happened since a topic was created again
 //	creations.go     the clients that gave up after they had created a topic

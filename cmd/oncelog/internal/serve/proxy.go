@@ -60,8 +60,8 @@ const RulesHelp = `A rule is a fault, then key=value in any order. Faults of req
 
 Which requests. A * in a name stands for any text; quote it, as in 'txid=pay*':
   api=Produce,EndTxn client= topic= partition= group= txid= pid= seq= node=
-  idle=no             skip a Fetch without records, and an OffsetCommit that
-                      changes no offset
+  idle=no|any         skip a Fetch without records, and an OffsetCommit that
+                      changes no offset, as most rules do; or hit those too
 How many of them, by default only the first:
   times=3|all         the first three, or all
   nth=5               start with the fifth

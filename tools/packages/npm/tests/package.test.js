@@ -110,17 +110,12 @@ test('a clear names the records that the test has missed, and leaves the offsets
 })
 
 for (const writes of [true, false]) {
-  test(`the note of an outage waits for the end of the test, and a client ${writes ? 'writes' : 'does not write'}`, async () => {
-    const notes = []
-    const collect = ({ message }) => { if (message.includes('tested nothing')) notes.push(message) }
-    process.on('warning', collect)
+  test(`the verdict on an outage waits for the end of the test, and a client ${writes ? 'writes' : 'does not write'}`, async () => {
     const kafka = await oncelog.start('--topic', 'orders')
     await kafka.fault('kill node=1')
     await kafka.endFaults()
     const env = { PATH: `node_modules/.bin:${process.env.PATH}` }
     if (writes) execFileSync('oncelog', ['produce', 'orders', '-b', kafka.bootstrap], { input: 'late\n', env })
-    await kafka.stop()
-    process.off('warning', collect)
-    assert.equal(notes.length, writes ? 0 : 1)
+    await (writes ? kafka.stop() : assert.rejects(kafka.stop(), /no client has ever connected/))
   })
 }
