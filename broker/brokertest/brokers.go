@@ -30,7 +30,7 @@ type brokers struct {
 
 // Check returns an error if the rule cannot be carried out.
 func (b *brokers) Check(rule fault.Rule) error {
-	nodes := b.nodes()
+	nodes := b.Nodes()
 	switch {
 	case !rule.Act.Inside():
 		return nil
@@ -50,7 +50,7 @@ func (b *brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (strin
 	case fault.HoldCoordinator, fault.HoldMarkers:
 		return b.holds.Begin(rule, e)
 	case fault.Expire:
-		outcome, err := inject.Expire(ctx, b.running(), e.TransactionalID)
+		outcome, err := inject.Expire(ctx, b.ByHealth(), e.TransactionalID)
 		return outcome, nil, err
 	}
 	return b.breakBroker(ctx, rule, e)
@@ -78,20 +78,25 @@ func (b *brokers) all() []*member {
 	return slices.Clone(b.members)
 }
 
-func (b *brokers) nodes() (all []int32) {
+// Nodes returns the ids of the brokers, whether they run or not, except those that were removed.
+func (b *brokers) Nodes() (all []int32) {
 	for _, m := range b.all() {
-		all = append(all, m.id)
+		if !m.removed.Load() {
+			all = append(all, m.id)
+		}
 	}
 	return all
 }
 
-func (b *brokers) running() (all []*broker.Broker) {
-	for _, m := range b.all() {
-		if s := m.alive(); s != nil {
-			all = append(all, s.Broker)
-		}
+// ByHealth returns the running brokers, as rig.Rig.ByHealth does.
+func (b *brokers) ByHealth() []*broker.Broker {
+	if b.voters > 0 {
+		return b.rig.ByHealth()
 	}
-	return all
+	if s := b.anyAlive(); s != nil {
+		return []*broker.Broker{s.Broker}
+	}
+	return nil
 }
 
 // anyAlive returns a broker that runs, preferably one without a fault, or nil.

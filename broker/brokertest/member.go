@@ -20,6 +20,7 @@ type member struct {
 	lifecycle iomutex.Mutex          // orders the test's starts and stops with the faults of rules
 	victim    atomic.Pointer[Server] // the last one that a rule has killed; nil once the test has intervened
 	faults    atomic.Int32           // the rules that have isolated it or broken its disk
+	removed   atomic.Bool            // Cluster.Remove has unregistered it, and it has not started since
 
 	// The rig keeps the configuration of the first start, which forwards to those of the newest.
 	disk   struct{ vfs.FS }

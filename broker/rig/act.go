@@ -59,7 +59,7 @@ func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, p
 	case fault.HoldCoordinator, fault.HoldMarkers:
 		return r.holds.Begin(rule, e)
 	case fault.Expire:
-		outcome, err := inject.Expire(ctx, r.Brokers(), e.TransactionalID)
+		outcome, err := inject.Expire(ctx, r.ByHealth(), e.TransactionalID)
 		return outcome, nil, err
 	case fault.Clock:
 		outcome, err := r.passTime(ctx, rule.By)
@@ -75,41 +75,54 @@ func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, p
 	}
 	switch rule.Act {
 	case fault.SlowDisk:
-		return m.addDiskFault(fmt.Sprintf("each write and sync takes %v longer", rule.By), vfs.Rule{Op: vfs.OpWrite, Delay: rule.By}, vfs.Rule{Op: vfs.OpSync, Delay: rule.By})
+		return m.addDiskFault(fmt.Sprintf("each write and sync takes %v longer", rule.By), &diskFault{delay: rule.By})
 	case fault.FailDisk:
 		if rule.As == "full" {
-			return m.addDiskFault("each write fails because the disk is full", vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC}, vfs.Rule{Op: vfs.OpPreallocate, Error: vfs.ENOSPC})
+			full := []vfs.Rule{{Op: vfs.OpWrite, Error: vfs.ENOSPC}, {Op: vfs.OpPreallocate, Error: vfs.ENOSPC}}
+			return m.addDiskFault("each write fails because the disk is full", &diskFault{errors: full})
 		}
-		return m.addDiskFault("each write and sync fails", vfs.Rule{Op: vfs.OpWrite, Error: vfs.EIO}, vfs.Rule{Op: vfs.OpSync, Error: vfs.EIO})
+		broken := []vfs.Rule{{Op: vfs.OpWrite, Error: vfs.EIO}, {Op: vfs.OpSync, Error: vfs.EIO}}
+		return m.addDiskFault("each write and sync fails", &diskFault{errors: broken})
 	}
 	return r.outages.Begin(r, rule.Act, node)
 }
 
-// addDiskFault adds the rules to the broker's disk, and returns an outcome text that includes what, and a function that
-// removes them. If there are several faults, the first one takes precedence.
-func (m *member) addDiskFault(what string, rules ...vfs.Rule) (string, proxy.End, error) {
+// A diskFault is what one rule does to the disk of a broker.
+type diskFault struct {
+	delay  time.Duration // of each write and sync
+	errors []vfs.Rule
+}
+
+// addDiskFault adds f to the broker's disk, and returns an outcome text that includes what, and a
+// function that removes it.
+func (m *member) addDiskFault(what string, f *diskFault) (string, proxy.End, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.faults = append(m.faults, &rules)
+	m.faults = append(m.faults, f)
 	m.applyDiskFaultsLocked()
 	return fmt.Sprintf("disk of broker %d: %s", m.id.Load(), what), func(context.Context) (string, error) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.faults = slices.DeleteFunc(m.faults, func(f *[]vfs.Rule) bool { return f == &rules })
+		m.faults = slices.DeleteFunc(m.faults, func(other *diskFault) bool { return other == f })
 		m.applyDiskFaultsLocked()
 		return fmt.Sprintf("the disk of broker %d works again", m.id.Load()), nil
 	}, nil
 }
 
-// applyDiskFaultsLocked passes the rules of all disk faults to the disk, unless they are suspended.
+// applyDiskFaultsLocked passes all disk faults to the disk, unless they are suspended. Their delays
+// add up, and an operation that several of them fail gets the error of the oldest.
 func (m *member) applyDiskFaultsLocked() {
-	var all []vfs.Rule
+	var all diskFault
 	for _, f := range m.faults {
 		if m.suspensions == 0 {
-			all = append(all, *f...)
+			all.delay, all.errors = all.delay+f.delay, append(all.errors, f.errors...)
 		}
 	}
-	m.disk.SetRules(all...)
+	m.disk.SetRules(all.errors...)
+	if all.delay != m.delay { // new rules release the operations that wait
+		m.delay = all.delay
+		m.slowDisk.SetRules(vfs.Rule{Op: vfs.OpWrite, Delay: m.delay}, vfs.Rule{Op: vfs.OpSync, Delay: m.delay})
+	}
 }
 
 // suspendDiskFaults lets the disk work until restore is called, so that a broker that is ending
@@ -123,6 +136,17 @@ func (m *member) suspendDiskFaults() (restore func()) {
 	}
 	add(1)
 	return func() { add(-1) }
+}
+
+// suspendDiskFaultsAfter is like suspendDiskFaults, but takes effect only when ctx ends.
+func (m *member) suspendDiskFaultsAfter(ctx context.Context) (restore func()) {
+	suspended := make(chan func(), 1)
+	stop := context.AfterFunc(ctx, func() { suspended <- m.suspendDiskFaults() })
+	return func() {
+		if !stop() {
+			(<-suspended)()
+		}
+	}
 }
 
 // hasDiskFault reports whether a disk fault is active.

@@ -160,6 +160,7 @@ func (m *member) reopen(ctx context.Context) error {
 	m.mu.Unlock()
 	m.lifecycle.Lock()
 	defer m.lifecycle.Unlock()
+	defer m.suspendDiskFaultsAfter(ctx)()
 	return m.openOnce(ctx)
 }
 

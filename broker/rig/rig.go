@@ -1,7 +1,6 @@
 package rig
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -43,15 +43,17 @@ type member struct {
 	rig       *Rig
 	id        atomic.Int32
 	config    broker.Config
-	disk      *vfs.Err
+	disk      *vfs.Err      // injects the errors of the disk
+	slowDisk  *vfs.Err      // wraps disk and injects the delays, because a vfs.Err applies only one rule
 	paused    gate          // of all connections
 	isolated  gate          // of those with other brokers
 	lifecycle iomutex.Mutex // held while the broker is started or stopped
 
 	mu     sync.Mutex     // guards the fields below
 	broker *broker.Broker // nil while it is not running
-	faults []*[]vfs.Rule  // of the disk
-	start  *start         // the newest; nil if there was none
+	faults []*diskFault
+	delay  time.Duration // that slowDisk has now
+	start  *start        // the newest; nil if there was none
 
 	suspensions int // the faults of the disk have no effect while it is above 0
 }
@@ -62,6 +64,7 @@ func (r *Rig) Open(ctx context.Context, config broker.Config) (*broker.Broker, e
 	m := &member{rig: r, lifecycle: iomutex.New()}
 	config = config.WithDefaults()
 	m.disk = vfs.NewErr(config.FS)
+	m.slowDisk = vfs.NewErr(m.disk)
 	if !r.Plain {
 		m.installHooks(&config)
 	}
@@ -98,7 +101,7 @@ func (r *Rig) OpenAll(ctx context.Context, configs ...broker.Config) error {
 // into this broker.
 func (m *member) installHooks(config *broker.Config) {
 	listen, dial, hold := config.Listen, config.Dial, config.HoldTransaction
-	config.FS = m.disk
+	config.FS = m.slowDisk
 	config.Listen = func(network, address string) (net.Listener, error) {
 		l, err := listen(network, address)
 		if err != nil {
@@ -165,22 +168,31 @@ func (r *Rig) Brokers() (all []*broker.Broker) {
 	return all
 }
 
-// Healthy returns a running broker, or nil if none runs. It prefers one that is neither paused nor isolated, and among
-// those one without a disk fault, which can keep its metadata out of date.
-func (r *Rig) Healthy() *broker.Broker {
-	var reachable, running *broker.Broker
+// ByHealth returns the running brokers in the order in which to ask them: first those without a
+// fault, then those with a disk fault, which can keep their metadata out of date, and last those
+// that are paused or isolated.
+func (r *Rig) ByHealth() []*broker.Broker {
+	var healthy, reachable, unreachable []*broker.Broker
 	for _, m := range r.all() {
 		switch b := m.alive(); {
 		case b == nil:
 		case m.paused.isShut() || m.isolated.isShut():
-			running = b
+			unreachable = append(unreachable, b)
 		case m.hasDiskFault():
-			reachable = b
+			reachable = append(reachable, b)
 		default:
-			return b
+			healthy = append(healthy, b)
 		}
 	}
-	return cmp.Or(reachable, running)
+	return slices.Concat(healthy, reachable, unreachable)
+}
+
+// Healthy returns the first broker of ByHealth, or nil if none runs.
+func (r *Rig) Healthy() *broker.Broker {
+	if running := r.ByHealth(); len(running) > 0 {
+		return running[0]
+	}
+	return nil
 }
 
 // WaitReady waits until each broker that runs knows all topics, and where all others are.

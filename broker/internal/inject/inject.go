@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -28,24 +27,20 @@ var errNoID = errors.New("the request names no transactional id")
 // A Cluster has the brokers that a fault can affect, as a rig.Rig does.
 type Cluster interface {
 	Nodes() []int32
-	Brokers() []*broker.Broker
-	Healthy() *broker.Broker
+	ByHealth() []*broker.Broker
 }
 
 // Target returns the ID of the broker that a fault applies to: the node of e, or the only broker of
 // c, or the leader of e's first partition.
 func Target(ctx context.Context, c Cluster, e fault.Event) (int32, error) {
-	nodes, running := c.Nodes(), c.Brokers()
-	if b := c.Healthy(); b != nil { // a broker with a fault may still name a former leader
-		running = slices.Insert(running, 0, b)
-	}
+	nodes := c.Nodes()
 	switch {
 	case e.Node >= 0:
 		return e.Node, nil
 	case len(nodes) == 1:
 		return nodes[0], nil
 	case len(e.Parts) > 0:
-		for _, b := range running {
+		for _, b := range c.ByHealth() { // a broker with a fault may still name a former leader
 			if leader := b.Leader(ctx, e.Parts[0].Topic, max(e.Parts[0].Partition, 0)); leader >= 0 {
 				return leader, nil
 			}
