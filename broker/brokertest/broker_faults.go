@@ -84,7 +84,6 @@ func (b *brokers) kill(m *member) (string, proxy.End, error) {
 	}
 	s.stale.Store(true)
 	s.closed.Store(true)
-	s.recordKill()
 	m.victim.Store(s)
 	return fmt.Sprintf(inject.Killed, m.id), func(ctx context.Context) (string, error) {
 		if begun, err := b.restart(ctx, m, s); !begun {

@@ -3,7 +3,7 @@ package brokertest
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,10 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/broker/rig"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/internal/strictmode/unready"
 	"github.com/oncelog/oncelog/protocol/memnet"
@@ -45,9 +44,11 @@ func (s *Server) Fault(t testing.TB, rule string) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(context.Background(), faultTime)
 		defer cancel()
-		if err := s.faults.finish(ctx, id); err != nil {
+		notes, err := s.faults.finish(ctx, id)
+		if err != nil {
 			t.Error(err)
-		} else if note := commits.Of(&s.faults.rules).Targets.Note(id); note != "" {
+		}
+		for _, note := range notes {
 			notesTo(t)(note)
 		}
 	})
@@ -77,7 +78,7 @@ type faults struct {
 	brokers  brokers
 
 	used   atomic.Bool            // a client other than those of this package has sent a request
-	killed atomic.Pointer[Server] // the last broker that was killed
+	killed atomic.Pointer[Server] // the last broker that the test itself has killed
 	atKill atomic.Int64           // the clients' progress at that time
 	reads  await.Reads
 
@@ -113,18 +114,12 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 	return id, f.rules.Wait(ctx, id, 1)
 }
 
-// finish ends the rule id with its test, and returns an error if it has tested nothing.
-func (f *faults) finish(ctx context.Context, id string) error {
-	isReachable := f.brokers.rig.Healthy() != nil // otherwise a client may have tried in vain
-	if err := f.rules.Finish(ctx, id); err != nil {
-		return err
-	}
-	for _, hit := range f.rules.Hits(id) {
-		if hit.Act.BreaksBroker() && !f.used.Load() && (isReachable || !rig.IsOutage(hit.Act)) {
-			return fmt.Errorf("the fault %q has tested nothing: %s", hit.Rule, commits.NoClient)
-		}
-	}
-	return nil
+// finish ends the rule id with its test, and returns the verdict of fault.Set.Judge.
+func (f *faults) finish(ctx context.Context, id string) (notes []string, err error) {
+	isReading := func(b *broker.Broker) bool { return f.brokers.rig.State(b.NodeID()) != "paused" }
+	isReachable := slices.ContainsFunc(f.brokers.ByHealth(), isReading) // otherwise a client may have tried in vain
+	err = f.rules.Finish(ctx, id)
+	return f.rules.Judge(id, err, isReachable && !f.used.Load())
 }
 
 // open starts the proxy, unless a parallel test is faster.

@@ -68,11 +68,10 @@ func (f *faults) seeRequest(c net.Conn, head []byte) {
 
 // progress returns a number that grows when a client writes or commits progress.
 func (f *faults) progress() int64 {
-	steps, _ := commits.Of(&f.rules).Progress.Steps()
-	return steps
+	return commits.Of(&f.rules).Progress.Steps()
 }
 
-// noteKill gives a note if the last kill has met no work of a client.
+// noteKill gives a note if the last kill by the test itself has met no work of a client.
 func (f *faults) noteKill() {
 	switch s := f.killed.Swap(nil); {
 	case s == nil:

@@ -92,9 +92,9 @@ var kinds = map[Act]actKind{
 // Apart reports whether the fault action a affects brokers or transactions, as kill does, rather than a request in transit.
 func (a Act) Apart() bool { return kinds[a].apart }
 
-// BreaksBroker reports whether the fault action a affects a broker or its disk. Such a fault has
+// breaksBroker reports whether the fault action a affects a broker or its disk. Such a fault has
 // happened as soon as it begins, whether or not a client meets it.
-func (a Act) BreaksBroker() bool {
+func (a Act) breaksBroker() bool {
 	return slices.Contains([]Act{Kill, Pause, Isolate, SlowDisk, FailDisk}, a)
 }
 

@@ -37,6 +37,32 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 	}
 }
 
+// Judge returns the verdict on the rule id at the end of its test, given the result of Finish and
+// whether it is certain that no client has ever connected. The error fails the test. The notes
+// say why the fault may have tested nothing.
+func (s *Set) Judge(id string, finished error, isUnused bool) (notes []string, err error) {
+	switch {
+	case finished != nil && isUnused:
+		return nil, fmt.Errorf("%w. Also, %s", finished, commits.NoClient)
+	case finished != nil:
+		return nil, finished
+	}
+	if note := commits.Of(s).Targets.Note(id); note != "" {
+		notes = append(notes, note)
+	}
+	r, _ := s.end(id)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case r == nil || !r.brokeBroker:
+	case isUnused:
+		return nil, fmt.Errorf("the fault %q has tested nothing: %s", r.Rule, commits.NoClient)
+	case commits.Of(s).Progress.Steps() == r.progressThen:
+		notes = append(notes, fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, r.Rule.Act, commits.NoProgress))
+	}
+	return notes, nil
+}
+
 // checkTargets returns an error if the hits of r have missed the service under test.
 func (s *Set) checkTargets(r *activeRule) error {
 	if err := commits.Of(s).Targets.Check(r.ID); err != nil {

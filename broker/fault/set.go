@@ -57,6 +57,9 @@ type activeRule struct {
 	last   []chan struct{}   // one for each lasting hit, the oldest first; closed to end it
 
 	leaderless map[string]bool // by client id; see noteLeaderless
+
+	brokeBroker  bool  // it has had a hit that affects a broker or its disk
+	progressThen int64 // the progress of the clients at the first of those
 }
 
 // isFinished reports whether the fault rule will not act again, and all faults that it has triggered are carried out and over.
@@ -152,6 +155,9 @@ func (s *Set) Add(r Rule) (string, error) {
 func (s *Set) hitLocked(r *activeRule, e Event) *Hit {
 	s.serial++
 	r.undone++
+	if r.Rule.Act.breaksBroker() && !r.brokeBroker {
+		r.brokeBroker, r.progressThen = true, commits.Of(s).Progress.Steps()
+	}
 	return &Hit{N: s.serial, At: time.Now(), RuleID: r.ID, Rule: r.Rule, Act: r.Rule.Act, API: e.API(), Matched: r.Matched, Event: e, set: s, rule: r}
 }
 

@@ -153,35 +153,22 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	if err = h.faults.Finish(ctx, id); early && errors.Is(err, commits.ErrOnlyInput) {
 		err = nil
 	}
-	unused, outage := h.clients.Load() == 0, h.outageOf(id)
-	switch {
-	case errors.Is(err, fault.ErrNoRule):
+	if errors.Is(err, fault.ErrNoRule) {
 		http.Error(w, err.Error(), http.StatusNotFound)
-	case err != nil && unused:
-		http.Error(w, fmt.Sprintf("%v. Also, %s", err, commits.NoClient), http.StatusConflict)
-	case err != nil:
+		return
+	}
+	var doubts []string
+	if err != nil || !early {
+		doubts, err = h.faults.Judge(id, err, h.clients.Load() == 0)
+	}
+	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
-	case early:
-		h.list(w, r)
-	case outage != nil && unused:
-		http.Error(w, fmt.Sprintf("the fault %q has tested nothing: %s", outage.Rule, commits.NoClient), http.StatusConflict)
-	default:
-		if note := commits.Of(h.faults).Targets.Note(id); note != "" {
-			notes.Add(w.Header(), note)
-		}
-		if _, last := commits.Of(h.faults).Progress.Steps(); outage != nil && last.Before(outage.At) {
-			notes.Add(w.Header(), fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, outage.Act, commits.NoProgress))
-		}
-		h.list(w, r)
+		return
 	}
-}
-
-// outageOf returns the first hit of the rule id if that has broken a broker, and otherwise nil.
-func (h handler) outageOf(id string) *fault.Hit {
-	if hits := h.faults.Hits(id); len(hits) > 0 && hits[0].Act.BreaksBroker() {
-		return &hits[0]
+	for _, note := range doubts {
+		notes.Add(w.Header(), note)
 	}
-	return nil
+	h.list(w, r)
 }
 
 // Hits is the response of GET /api/hits.

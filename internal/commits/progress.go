@@ -2,7 +2,6 @@ package commits
 
 import (
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -14,11 +13,10 @@ const NoClient = "no client has ever connected to this cluster. Check that the s
 const NoProgress = "no client has written or committed progress during or after it. " +
 	"Check that the service uses this cluster, and still has work when the fault begins"
 
-// Progress records when clients try to write, or to commit something new. It is safe for concurrent use.
+// Progress counts how often clients try to write, or to commit something new. It is safe for concurrent use.
 type Progress struct {
 	mu      sync.Mutex // guards the fields below
 	steps   int64
-	last    time.Time
 	offsets map[position]int64
 }
 
@@ -29,11 +27,11 @@ type position struct {
 	partition    int32
 }
 
-// Steps returns a number that grows with each progress, and the time of the last.
-func (p *Progress) Steps() (count int64, last time.Time) {
+// Steps returns a number that grows with each progress.
+func (p *Progress) Steps() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.steps, p.last
+	return p.steps
 }
 
 // MayBeProgress reports whether See needs the decoded request with this API key.
@@ -59,7 +57,7 @@ func (p *Progress) See(api kmsg.Key, request kmsg.Request) {
 		}
 	}
 	if moved {
-		p.steps, p.last = p.steps+1, time.Now()
+		p.steps++
 	}
 }
 
