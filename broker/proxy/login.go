@@ -3,6 +3,8 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,4 +56,9 @@ func request[R kmsg.Response](p *Proxy, up *side, message kmsg.Request) (result 
 		return result, err
 	}
 	return response.(R), nil
+}
+
+// isDenied reports whether the client lacked a permission for any part of its request.
+func isDenied(response kmsg.Response) bool {
+	return slices.ContainsFunc(ErrorCodes(response), func(name string) bool { return strings.HasSuffix(name, "_AUTHORIZATION_FAILED") })
 }

@@ -174,10 +174,16 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 	if err := e.writeResponse(client, frame); err != nil {
 		return err
 	}
-	if e.hit.Rule.Act == fault.Duplicate {
+	switch {
+	case e.hit.Rule.Act != fault.Duplicate:
+		e.takeHit().Done(outcome)
+	case s.p.config.Login != nil && isDenied(response):
+		e.takeHit().Miss("not sent again: " + outcome + ", and the proxy would repeat the request as its own user")
+		e.endWrite()
+		s.p.requests.drop(len(e.frame))
+		e.frame = nil
+	default:
 		s.sendDuplicate(e, true)
-		return nil
 	}
-	e.takeHit().Done(outcome)
 	return nil
 }

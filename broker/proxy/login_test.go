@@ -1,0 +1,29 @@
+package proxy
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+)
+
+func TestTheProxyDoesNotRepeatADeniedRequestAsItsOwnUser(t *testing.T) {
+	for user, want := range map[string]string{"stranger": "not sent again: the broker responded with", "admin": "sent again"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 1)
+			c.proxy.config.Login = plain.Auth{User: "admin", Pass: "pw"}.AsMechanism()
+			c.admin.ensureTopic(1)
+			id := c.rule("duplicate api=DeleteTopics")
+			c.logIn(c.proxy.Address(), user).call(&kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{orders.topic}, TimeoutMillis: 5000})
+			pass(5 * time.Second)
+			lookup := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &orders.topic}}}
+			exists := outcomeOf(c.admin.call(lookup)) == "ok"
+			if got := c.outcome(id); !strings.HasPrefix(got, want) || exists != (user == "stranger") {
+				t.Errorf("%s: the topic exists: %t; the outcome is %q, want %q", user, exists, got, want)
+			}
+		})
+	}
+}
