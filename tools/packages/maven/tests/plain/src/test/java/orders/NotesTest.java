@@ -47,9 +47,10 @@ class NotesTest {
         Run.of(EndsAnOutage.class).assertOneFailure(0, "no client has ever connected");
     }
 
+    /** Its flags give it a broker that no client of another test has used. */
     static class EndsAnOutage {
         @Test
-        void passes(@Oncelog(flags = "--topic=outage") Broker kafka) throws Exception {
+        void passes(@Oncelog(flags = "--topic=unvisited") Broker kafka) throws Exception {
             kafka.fault("kill node=1");
             kafka.endFaults();
         }
