@@ -105,7 +105,8 @@ def test_a_killed_broker_returns_when_its_fault_ends(kafka):
     with pytest.raises(RuntimeError, match=r"(?s)cluster did not respond in time.*broker 1 +is still down"):
         kafka.records("orders", timeout=2)  # a wait of about a second or less may only name its time limit
     kafka.end_faults()
-    assert kafka.records("orders") == []
+    subprocess.run([oncelog.BINARY, "produce", "orders", "-b", kafka.bootstrap], input=b"a", check=True)
+    assert len(kafka.records("orders")) == 1
 
 
 @pytest.mark.parametrize("rule", ["hold-markers txid=misspelled", "hold-coordinator txid=misspelled"])
