@@ -9,12 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
 func TestCoordinatorDiesAtCommit(t *testing.T) {
 	ctx := t.Context()
-	cluster := brokertest.StartCluster(t, 3, brokertest.Options{})
+	cluster := brokertest.StartCluster(t, 3, brokertest.Options{Topics: []broker.NewTopic{{Name: "receipts", Partitions: 1}}})
 	cluster.Fault(t, "kill api=EndTxn txid=billing")
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(cluster.Addresses()...), kgo.Dialer(cluster.Network.Dial),
 		kgo.TransactionalID("billing"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),

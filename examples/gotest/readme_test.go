@@ -9,11 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
 func TestStoresARetryOnce(t *testing.T) {
-	server := brokertest.Start(t, brokertest.Options{})
+	server := brokertest.Start(t, brokertest.Options{Topics: []broker.NewTopic{{Name: "labels", Partitions: 1}}})
 	server.Fault(t, "lose-response api=Produce topic=labels")
 	client, err := kgo.NewClient(kgo.SeedBrokers(server.Address()), kgo.Dialer(server.Dial),
 		kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(50*time.Millisecond))
