@@ -171,8 +171,8 @@ func TestDeadLetterOutlivesTheLeaderOfItsTopic(t *testing.T) {
 	})
 }
 
-// A cluster at share.version 1 is upgraded only if all its brokers confirm that they support level 2.
-func TestShareVersionIsRaisedOnlyWithAllBrokers(t *testing.T) {
+// A broker that was down while share.version was raised returns to its cluster.
+func TestShareVersionIsRaisedWhileABrokerIsDown(t *testing.T) {
 	t.Parallel()
 	inScene(t, 3, []int32{1}, func(s *scene) {
 		set := func(level int16, typ int8) error {
@@ -185,12 +185,17 @@ func TestShareVersionIsRaisedOnlyWithAllBrokers(t *testing.T) {
 		s.must(set(1, 2))
 		s.must(s.Stop(3))
 		time.Sleep(5 * time.Second)
-		if err := set(2, 1); err != kerr.InvalidUpdateVersion {
-			s.Errorf("while a broker is down: got %v, want INVALID_UPDATE_VERSION", err)
-		}
+		s.must(set(2, 1))
 		s.must(s.Start(s.Context(), 3))
 		time.Sleep(5 * time.Second)
-		s.must(set(2, 1))
+		response, err := s.ask(3, &kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
+		s.must(err)
+		isRaised := func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+			return f.Name == "share.version" && f.MaxVersionLevel == 2
+		}
+		if features := response.(*kmsg.ApiVersionsResponse).FinalizedFeatures; !slices.ContainsFunc(features, isRaised) {
+			s.Errorf("broker 3 has the features %+v", features)
+		}
 	})
 }
 

@@ -103,7 +103,7 @@ func TestAMistakeInASchemaStopsDevBeforeItsBrokers(t *testing.T) {
 		"a=" + dir + "type.avsc":    {"type.avsc", "integer"},
 		"a=" + dir + "cut.avsc":     {"cut.avsc", "unexpected EOF"},
 		"a=" + dir + "empty.avsc":   {"empty.avsc", "unexpected EOF"},
-		"a=" + dir + "odd.avsc":     {"odd.avsc", "UTF-16"},
+		"a=" + dir + "odd.avsc":     {"odd.avsc", "invalid character"},
 		"a=" + dir + "large.avsc":   {"large.avsc", "at most 1048576"},
 		"a=" + dir + "length.json":  {"length.json", "minLength"},
 		"a=" + dir + "type.proto":   {"type.proto", "Money"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
@@ -39,7 +40,8 @@ func storeTry(t *testing.T, r *verdict.Result) {
 // run, unless --try names one.
 func TestTheNewestTryWithTheRunIsMeant(t *testing.T) {
 	t.Chdir(t.TempDir())
-	runs := []verdict.Run{{N: 1, Outcome: verdict.Kept}, {N: 2, Outcome: verdict.Kept, What: "killed early"}}
+	none := plan.Failure{Act: plan.Nothing}
+	runs := []verdict.Run{{N: 1, Failure: none, Outcome: verdict.Kept}, {N: 2, Failure: none, Outcome: verdict.Kept, What: "killed early"}}
 	storeTry(t, &verdict.Result{Try: "20260101-100000", Settings: config.Settings{Program: []string{"pay", "all"}}, Tried: runs})
 	storeTry(t, &verdict.Result{Try: "20260101-100001", Problem: "SyntaxError"})
 	for _, c := range []struct {

@@ -53,7 +53,9 @@ func Start(cmd *exec.Cmd) (*Server, error) {
 }
 
 // Stop ends the process in an orderly way, and waits for it.
-func (s *Server) Stop() error { return errors.Join(s.cmd.Process.Signal(syscall.SIGTERM), s.cmd.Wait()) }
+func (s *Server) Stop() error {
+	return errors.Join(s.cmd.Process.Signal(syscall.SIGTERM), s.cmd.Wait())
+}
 
 // Log returns the standard error of a stopped process, unless its command had another destination for it.
 func (s *Server) Log() string { return s.log.String() }
