@@ -165,7 +165,11 @@ func (m *misses) reason(r *Rule) string {
 	case m.far || m.unfit:
 		return fmt.Sprintf("Clients sent %ss, but none came close to the rule. Check all its names", requests)
 	}
-	return fmt.Sprintf("No %s arrived while the rule was active. Add it before the client sends the request", requests)
+	text := fmt.Sprintf("No %s arrived while the rule was active. Add it before the client sends the request", requests)
+	if slices.Contains(r.Match.APIs, kmsg.Produce.Int16()) {
+		text += ". A test's send bypasses all rules"
+	}
+	return text
 }
 
 func (m *misses) nearText() string {

@@ -50,7 +50,7 @@ type activeRule struct {
 	missed misses            // the requests before its first match
 	undone int64             // hits that are not done yet
 	failed int64             // hits whose fault did not happen
-	reason string            // the outcome of the last of those
+	reason string            // why the last of those did not
 	gone   chan struct{}     // closed when the rule is removed
 	ended  chan struct{}     // closed by Finish and End
 	behind int               // requests that it has held back, and that the broker has not executed yet

@@ -243,6 +243,28 @@ func TestARuleThatMeetsOnlyLookupsFails(t *testing.T) {
 	}
 }
 
+func TestARuleThatHitsOnlyFindCoordinatorAsksForAnAPI(t *testing.T) {
+	for rule, want := range map[string]string{
+		"lose-response":                     "has hit only FindCoordinator requests",
+		"delay for=1ms group=billing":       "has hit only FindCoordinator requests",
+		"reorder for=1ms":                   "has hit FindCoordinator. Add api=",
+		"lose-response api=FindCoordinator": "",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStand(t)
+			client, id := s.ready(), s.rule(rule)
+			request := kmsg.NewPtrFindCoordinatorRequest()
+			request.CoordinatorKeys = []string{"billing"}
+			if _, err := client.Request(t.Context(), request); err != nil {
+				t.Fatal(err)
+			}
+			if status, body := s.end(id); (status == http.StatusOK) != (want == "") || !strings.Contains(body, want) {
+				t.Errorf("%s: %d %s, want %q", rule, status, body, want)
+			}
+		})
+	}
+}
+
 func TestARuleThatHasHitOnlyTheInputFailsAtTheEndOfItsTest(t *testing.T) {
 	for keys, want := range map[string]int{"": http.StatusConflict, " topic=orders": http.StatusOK} {
 		synctest.Test(t, func(t *testing.T) {
@@ -250,15 +272,11 @@ func TestARuleThatHasHitOnlyTheInputFailsAtTheEndOfItsTest(t *testing.T) {
 			client, id := s.ready(), s.rule("lose-response api=Produce"+keys)
 			s.produce(client, "a")
 			targets, early := &commits.Of(s.faults).Targets, httptest.NewRecorder()
-			targets.MarkInput("orders", true) // as a wait does
+			targets.MarkInput("orders") // as a wait does
 			s.proxy.Handler().ServeHTTP(early, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end?early=true", nil))
 			status, body := s.end(id)
 			if early.Code != http.StatusOK || status != want || want != http.StatusOK && !strings.Contains(body, "Add topic=") {
 				t.Errorf("%q: %d early, then %d %s", keys, early.Code, status, body)
-			}
-			targets.MarkInput("orders", false) // as a read does
-			if status, body := s.end(id); status != http.StatusOK {
-				t.Errorf("%q, after a read: %d %s", keys, status, body)
 			}
 		})
 	}

@@ -140,7 +140,7 @@ const endTime = 30 * time.Second
 
 // end can be repeated. A test that goes on sends early=true, and repeats the request at its end for
 // the verdicts that can still change: a client may connect after an outage, and the test may yet
-// wait for a topic or read it.
+// wait for a topic.
 func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	early, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("early"), "false"))
 	if err != nil {

@@ -76,7 +76,7 @@ func (t *Targets) See(c Call) {
 		return
 	}
 	hits := entryOf(&t.rules, c.RuleID)
-	isLookup := c.API == kmsg.Metadata || c.API == kmsg.ApiVersions
+	isLookup := c.API == kmsg.Metadata || c.API == kmsg.ApiVersions || c.API == kmsg.FindCoordinator
 	switch {
 	case isLookup && c.AnyAPI:
 		if !slices.Contains(hits.lookups, c.API.Name()) {
@@ -125,19 +125,19 @@ func entryOf[T any](entries *map[string]*T, key string) *T {
 	return (*entries)[key]
 }
 
-// MarkInput records, for the hits so far, whether a topic is the input of the test.
-func (t *Targets) MarkInput(topic string, isInput bool) {
+// MarkInput records, for the hits so far, that a topic is the input of the test.
+func (t *Targets) MarkInput(topic string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, hits := range t.rules {
 		if _, written := hits.topics[topic]; written {
-			hits.topics[topic] = isInput
+			hits.topics[topic] = true
 		}
 	}
 }
 
 // ErrOnlyInput is wrapped by the error for a rule that has hit only the writing of the test's input.
-// A later read of that topic makes it a result, so this error is final only at the end of the test.
+// Any later wait for a group can cause it, so it is reported only at the end of the test.
 var ErrOnlyInput = errors.New("has hit only the writing of the input")
 
 // Check returns an error if a rule has hit only lookups, idle requests or the writing of the input.

@@ -221,7 +221,7 @@ func TestAWaitLastsUntilALateDuplicateIsStored(t *testing.T) {
 	} {
 		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 			s.commit("billing", 1)
-			s.server.Fault(s.T, fmt.Sprint("duplicate api=Produce after=", c.after))
+			s.server.Fault(s.T, fmt.Sprint("duplicate api=Produce topic=orders after=", c.after))
 			s.produce(s.client(c.options...), 1)
 			notes.expect(c.ends, c.note, s.waitFor("billing"))
 			if keys := s.keys("orders", 0); keys != c.keys {

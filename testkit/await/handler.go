@@ -264,7 +264,7 @@ func waitForTransaction(ctx context.Context, c *Cluster, r *http.Request) (any, 
 func waitForHit(ctx context.Context, c *Cluster, r *http.Request) (any, error) {
 	rule := r.FormValue("rule")
 	if rule == "" {
-		return nil, badRequestf("rule is missing: add ?rule= with the text of an active rule")
+		return nil, badRequestf("rule is missing: pass the text with which the test has added the rule, such as drop api=EndTxn")
 	}
 	return nil, c.Hit(ctx, rule)
 }

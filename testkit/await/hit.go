@@ -21,6 +21,8 @@ func (c *Cluster) Hit(ctx context.Context, rule string) error {
 	for n := int64(1); ; n++ {
 		if err := c.Faults.Wait(ctx, id, n); errors.Is(err, context.DeadlineExceeded) {
 			return &MissingError{err.Error()}
+		} else if errors.Is(err, fault.ErrNoRule) {
+			return badRequestf("the rule %q was removed during the wait for its hit: end the faults or reset only after the wait", rule)
 		} else if err != nil {
 			return err
 		}

@@ -104,7 +104,7 @@ func TestAWaitForAHitByHTTP(t *testing.T) {
 			}
 		}
 		const query = "rule=drop+api=Produce+times=2"
-		expect("", http.StatusBadRequest, "rule is missing")
+		expect("", http.StatusBadRequest, "rule is missing: pass the text")
 		expect("rule=dorp", http.StatusBadRequest, "dorp")
 		expect(query, http.StatusBadRequest, "is not active")
 		rule, err := fault.Parse("drop api=Produce times=2")
@@ -115,10 +115,16 @@ func TestAWaitForAHitByHTTP(t *testing.T) {
 			t.Fatal(err)
 		}
 		expect(query, http.StatusGatewayTimeout, "No Produce request arrived")
+		expect(query, http.StatusGatewayTimeout, "send bypasses")
 		produce := fault.Event{Key: kmsg.Produce.Int16()}
 		rules.Decide(produce).Fail(errors.New("no capacity"))
 		expect(query, http.StatusGatewayTimeout, "no capacity")
 		rules.Decide(produce).Done("dropped")
 		expect(query, http.StatusNoContent, "")
+		if _, err := rules.Add(rule); err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, rules.Clear)
+		expect(query, http.StatusBadRequest, `drop api=Produce times=2\" was removed during the wait`)
 	})
 }

@@ -101,14 +101,14 @@ func (r *reading) rememberInput(succeeded bool) {
 			in.expected = time.Now().Add(lateInputTime)
 		}
 		r.cluster.Reads.rememberWait(in, succeeded)
-		r.cluster.markInput(topic, true)
+		r.cluster.markInput(topic)
 	}
 }
 
-// markInput records for the notes about rules whether the test treats a topic as its input, or as a result.
-func (c *Cluster) markInput(topic string, isInput bool) {
+// markInput records for the verdicts on rules that the test treats a topic as its input.
+func (c *Cluster) markInput(topic string) {
 	if c.Faults != nil {
-		commits.Of(c.Faults).Targets.MarkInput(topic, isInput)
+		commits.Of(c.Faults).Targets.MarkInput(topic)
 	}
 }
 

@@ -198,14 +198,36 @@ func TestARuleThatMissesTheServiceFailsItsTest(t *testing.T) {
 	}
 }
 
-func TestATopicThatTheTestReadsIsNoInputForARule(t *testing.T) {
+// A test may compare its results with its input, so a read does not show that the service writes a topic.
+func TestOnlyAWaitForAGroupMakesATopicTheInput(t *testing.T) {
 	t.Parallel()
-	expectNotes(t, func(s stage, notes *notebook) {
-		s.server.Fault(notes, "lose-response api=Produce")
-		s.write("orders")
-		s.bill(1)
-		s.keys("orders", 0)
-	})
+	for _, c := range []struct {
+		keys, steps string
+		fails       bool
+	}{
+		{"", "wait read", true},
+		{"", "read wait", true},
+		{"", "read wait read", true},
+		{"", "read", false},
+		{" topic=orders", "wait read", false},
+	} {
+		test := new(errorbook)
+		expectNotes(t, func(s stage, notes *notebook) {
+			test.notebook = notes
+			s.server.Fault(test, "lose-response api=Produce"+c.keys)
+			s.write("orders")
+			for step := range strings.FieldsSeq(c.steps) {
+				if step == "wait" {
+					s.bill(1)
+				} else {
+					s.keys("orders", 0)
+				}
+			}
+		})
+		if (test.errors != "") != c.fails || c.fails && !strings.Contains(test.errors, "only the writing of the input orders") {
+			t.Errorf("%+v: the errors are %q", c, test.errors)
+		}
+	}
 }
 
 // A test may wait for a retry topic that is rightly empty, but it must have checked something.

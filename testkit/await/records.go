@@ -43,7 +43,6 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 		return nil, noTopicError{&MissingError{endSentence(c.noSuchTopic(ctx, topic)) + " " + noTopicAdvice}}
 	}
 	c.Reads.remember(r)
-	c.markInput(topic, false)
 	if count > 0 {
 		c.coverInputs(ctx)
 	}

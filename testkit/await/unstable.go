@@ -27,6 +27,9 @@ const (
 	openTime = 2 * time.Second
 	// coordinatorTime is how long one poll waits for a coordinator to list a transaction.
 	coordinatorTime = 1500 * time.Millisecond
+	// unknownProducer is the blocker of a tail that does not begin with an open transaction. A
+	// transaction still stops consumers after its records were deleted.
+	unknownProducer = -1
 )
 
 // A tail is the part of a partition from its last stable offset on, up to the first committed
@@ -35,7 +38,7 @@ type tail struct {
 	progress.Tally
 	start   int64 // the last stable offset
 	next    int64 // the batches before it are in the tally
-	blocker int64 // the ID of the producer whose transaction begins at start
+	blocker int64 // the producer ID of the batch at start
 }
 
 func newTail(start int64) *tail {
@@ -107,7 +110,11 @@ func (b *blockage) producers() (ids []int64) {
 // blockers returns the IDs of the producers at whose transactions the consumers stop, sorted.
 func (b *blockage) blockers() (ids []int64) {
 	for _, t := range b.tails {
-		ids = append(ids, t.blocker)
+		if len(t.Open[t.blocker]) > 0 {
+			ids = append(ids, t.blocker)
+		} else {
+			ids = append(ids, unknownProducer)
+		}
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
@@ -165,6 +172,9 @@ func (b *blockage) text() string {
 }
 
 func (b *blockage) causeOf(producer int64) string {
+	if producer == unknownProducer {
+		return "a transaction whose records may have been deleted has no marker"
+	}
 	switch t := b.states[producer]; t.State {
 	case "Ongoing":
 		return fmt.Sprintf("transaction %s is open", t.TxnID)

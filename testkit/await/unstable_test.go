@@ -59,6 +59,26 @@ func offsetsText(offsets []int64) string { return strings.Trim(fmt.Sprint(offset
 // openTime is the documented time that a read waits for an open transaction.
 const openTime = 2 * time.Second
 
+func TestAReadStopsAtATransactionWhoseRecordsWereDeleted(t *testing.T) {
+	t.Parallel()
+	for _, write := range []func(stage){
+		func(s stage) { s.produce(s.client(kgo.DisableIdempotentWrite()), 1) },
+		func(s stage) { s.produce(s.client(), 1) },
+		func(s stage) { s.end(s.transaction("pay", 1), kgo.TryCommit) },
+	} {
+		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
+			s.transaction("crashed", 1)
+			write(s)
+			before := kadm.Offsets{}
+			before.AddOffset("orders", 0, 1, -1)
+			deleted, err := kadm.NewClient(s.client()).DeleteRecords(s.Context(), before)
+			s.must(err)
+			s.must(deleted.Error())
+			notes.expectFailure(atTimeout, s.read("orders", 0, ""), "a transaction whose records may have been deleted", "clock")
+		})
+	}
+}
+
 func TestAReadStopsAtAnOpenTransaction(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
