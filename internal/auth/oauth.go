@@ -102,6 +102,9 @@ func (e *oauthExchange) Step(ctx context.Context, token []byte) ([]byte, *Identi
 // signatures lists the accepted signature algorithms, which are those with a public key.
 var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA}
 
+var errNoIssuer = errors.New("set sasl.oauthbearer.expected.issuer to the issuer (iss) that a token must name. " +
+	"To accept tokens of any issuer that uses these keys, set sasl.oauthbearer.allow.unverified.issuer=true")
+
 // newSigned returns a function that validates a signed JWT against the key set at location and the sasl.oauthbearer
 // settings, and returns its identity. Source: BrokerJwtValidator.
 func newSigned(s Settings, location string, fetch fetchKeys) (func(context.Context, string) (*Identity, error), error) {
@@ -120,8 +123,7 @@ func newSigned(s Settings, location string, fetch fetchKeys) (func(context.Conte
 	}
 	audience, issuer := SplitList(get("expected.audience")), get("expected.issuer")
 	if issuer == "" && !strings.EqualFold(get("allow.unverified.issuer"), "true") {
-		return nil, errors.New("set sasl.oauthbearer.expected.issuer to the issuer (iss) that a token must name. " +
-			"To accept tokens of any issuer that uses these keys, set sasl.oauthbearer.allow.unverified.issuer=true")
+		return nil, errNoIssuer
 	}
 	subject, scope := cmp.Or(get("sub.claim.name"), "sub"), cmp.Or(get("scope.claim.name"), "scope")
 	return func(ctx context.Context, text string) (*Identity, error) {

@@ -58,23 +58,35 @@ const maxReceive = 512 << 10
 
 // NewSASL returns the SASL configuration of a listener with the settings s and the enabled mechanisms. users looks up
 // SCRAM credentials, read reads files, and fetch retrieves the keys for OAuth tokens. It reports all invalid settings
-// in one error.
+// in one error, and then returns the configuration of the other mechanisms with it.
 func NewSASL(s Settings, enabled []string, users Users, read ReadFile, fetch Fetch) (*SASL, error) {
+	return ReloadSASL(nil, s, enabled, users, read, fetch)
+}
+
+// ReloadSASL is like NewSASL for a listener whose earlier configuration may be nil. A mechanism with
+// invalid settings keeps its earlier configuration, because a file may be missing only for a while.
+// It is left out if it had none, or if it now lacks an issuer.
+func ReloadSASL(earlier *SASL, s Settings, enabled []string, users Users, read ReadFile, fetch Fetch) (*SASL, error) {
+	if earlier == nil {
+		earlier = new(SASL)
+	}
 	offered := &SASL{MaxReceive: maxReceive, begin: map[string]func() Exchange{}, lifetimes: map[string]time.Duration{}, users: users}
 	var all []error
 	if text := s.Get("sasl.server.max.receive.size"); text != "" {
-		size, err := strconv.ParseInt(text, 10, 32)
-		if err != nil {
+		if size, err := strconv.ParseInt(text, 10, 32); err != nil {
 			all = append(all, errors.New("sasl.server.max.receive.size must be a number of bytes"))
+		} else {
+			offered.MaxReceive = int32(size)
 		}
-		offered.MaxReceive = int32(size)
 	}
 	for _, name := range enabled {
 		name = strings.ToUpper(name)
 		begin, err := newMechanism(s, name, users, read, fetch)
 		if err != nil {
 			all = append(all, fmt.Errorf("SASL mechanism %s: %w", name, err))
-			continue
+			if begin = earlier.begin[name]; begin == nil || errors.Is(err, errNoIssuer) {
+				continue
+			}
 		}
 		if !slices.Contains(offered.Mechanisms, name) {
 			offered.Mechanisms = append(offered.Mechanisms, name)
@@ -82,7 +94,7 @@ func NewSASL(s Settings, enabled []string, users Users, read ReadFile, fetch Fet
 		offered.begin[name] = begin
 		lifetime, err := parseMilliseconds(s.forMechanism(name, "connections.max.reauth.ms"))
 		if err != nil {
-			all = append(all, fmt.Errorf("connections.max.reauth.ms: %w", err))
+			all, lifetime = append(all, fmt.Errorf("connections.max.reauth.ms: %w", err)), earlier.lifetimes[name]
 		}
 		offered.lifetimes[name] = lifetime
 	}

@@ -139,8 +139,8 @@ func (es *Endpoints) LoadCertificates(e *Endpoint, s *settings.Broker) error {
 	return nil
 }
 
-// loadLogins loads or reloads the SASL configuration of a listener that uses SASL. After an error, the previous
-// configuration stays in use.
+// loadLogins loads or reloads the SASL configuration of a listener that uses SASL. An error in one mechanism does
+// not hold back the others, whose new settings may replace a password.
 func (es *Endpoints) loadLogins(e *Endpoint, s *settings.Broker) error {
 	if !settings.UsesSASL(e.Protocol) {
 		return nil
@@ -149,11 +149,11 @@ func (es *Endpoints) loadLogins(e *Endpoint, s *settings.Broker) error {
 	if list := own.Get("sasl.enabled.mechanisms"); list != "" {
 		enabled = auth.SplitList(list)
 	}
-	logins, err := auth.NewSASL(own, enabled, es.ScramUser, es.readFile, es.fetchKeys)
+	logins, err := auth.ReloadSASL(e.sasl.Load(), own, enabled, es.ScramUser, es.readFile, es.fetchKeys)
+	e.sasl.Store(logins)
 	if err != nil {
 		return fmt.Errorf("listener %s: %w", e.Name, err)
 	}
-	e.sasl.Store(logins)
 	return nil
 }
 
@@ -178,8 +178,12 @@ func (es *Endpoints) ScramUser(mechanism, user string) (auth.Credential, bool) {
 // the settings were validated when they were altered, but a file may have changed since.
 func (es *Endpoints) Reload(s *settings.Broker) {
 	for _, e := range es.all {
-		if err := errors.Join(es.LoadCertificates(e, s), es.loadLogins(e, s)); err != nil {
+		if err := es.LoadCertificates(e, s); err != nil {
 			es.Logger.Warn("the new settings of a listener cannot be used; the earlier ones stay in use", "listener", e.Name, "error", err)
+		}
+		if err := es.loadLogins(e, s); err != nil {
+			es.Logger.Warn("some settings for the logins of a listener cannot be used; the others apply",
+				"listener", e.Name, "offered", e.Mechanisms(), "error", err)
 		}
 	}
 }
