@@ -58,6 +58,9 @@ func TestNoLogGetsATokenThatReplacesALogin(t *testing.T) {
 	if out := bannerOf(t, "RUNNING", append(imageWith(t, loginSettings...), "-o", "json")...); strings.Contains(out, "token=") {
 		t.Errorf("the image printed\n%s", out)
 	}
+	if out := bannerOf(t, "Ctrl-C", "dev", "--port", "0", "--user", "al:sesame77"); strings.Contains(out, "sesame77") {
+		t.Errorf("a log has the password:\n%s", out)
+	}
 	if out := bannerOf(t, "Ctrl-C", "dev", "--port", "0", "--tls"); !strings.Contains(out, "?token=") {
 		t.Errorf("a broker without logins printed\n%s", out)
 	}

@@ -122,7 +122,7 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 	if s.console != nil && s.cluster.Events != nil {
 		fmt.Fprintf(out, "  Problems   %s why%s\n", commandName(os.Args[0]), s.connectionFlags(security))
 	}
-	security.write(out, bootstrap)
+	security.write(out, bootstrap, hidesToken(s.app, true))
 	fmt.Fprintf(out, "Ready in %v.  (Ctrl-C to stop)\n", took)
 }
 

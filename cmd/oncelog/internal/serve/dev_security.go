@@ -67,11 +67,26 @@ func (s *devSecurity) client(bootstrap string) map[string]string {
 	return all
 }
 
+// hiddenPassword is printed in place of a password that must stay out of logs.
+const hiddenPassword = "PASSWORD"
+
+// withoutPassword returns a copy of s in which the first user has hiddenPassword.
+func (s *devSecurity) withoutPassword() *devSecurity {
+	shown := *s
+	shown.Users = slices.Clone(s.Users)
+	shown.Users[0].Password = hiddenPassword
+	return &shown
+}
+
 // write prints connection settings to paste into Java, librdkafka, franz-go, kafkajs and the command-line tools. It
-// prints nothing without TLS or users.
-func (s *devSecurity) write(w io.Writer, bootstrap string) {
+// prints nothing without TLS or users. If mayBeLog is set, it prints no password.
+func (s *devSecurity) write(w io.Writer, bootstrap string, mayBeLog bool) {
 	if !s.On() {
 		return
+	}
+	if mayBeLog && len(s.Users) > 0 {
+		s = s.withoutPassword()
+		fmt.Fprintf(w, "  Password   printed only on a terminal; %s below stands for the one in %s\n", hiddenPassword, s.File())
 	}
 	ca, file, user, password := s.CA(), s.File(), s.First().Name, s.First().Password
 	fmt.Fprintf(w, "\nClients connect with %s", s.Protocol())

@@ -86,7 +86,7 @@ func TestSettingsAreReadyToPaste(t *testing.T) {
 		t.Fatal(err)
 	}
 	var text strings.Builder
-	s.write(&text, "localhost:1,localhost:2")
+	s.write(&text, "localhost:1,localhost:2", false)
 	for _, want := range []string{`kgo.SeedBrokers("localhost:1", "localhost:2"),`, `brokers: ["localhost:1", "localhost:2"],`, "bootstrap.servers=localhost:1,localhost:2\n"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("no %s in\n%s", want, &text)
@@ -94,6 +94,21 @@ func TestSettingsAreReadyToPaste(t *testing.T) {
 	}
 	if ca := s.client("localhost:1")["ssl.ca.location"]; !filepath.IsAbs(ca) || strings.Count(text.String(), ca) != 4 {
 		t.Errorf("the file %s is not in each client's settings:\n%s", ca, &text)
+	}
+}
+
+func TestSettingsForALogHaveNoPassword(t *testing.T) {
+	s := devSecurity{Setup: login.Setup{Users: []login.User{{Name: "al", Password: "sesame77"}}}}
+	if err := s.Open(t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
+	var log, terminal strings.Builder
+	s.write(&log, "localhost:1", true)
+	if text := log.String(); strings.Contains(text, "sesame77") || !strings.Contains(text, "the one in "+s.File()) {
+		t.Errorf("a log gets\n%s", text)
+	}
+	if s.write(&terminal, "localhost:1", false); strings.Count(terminal.String(), "sesame77") != 4 {
+		t.Errorf("a terminal gets\n%s", &terminal)
 	}
 }
 
