@@ -59,7 +59,7 @@ func WithPasswords(earlier, now []User) error {
 	for i := range earlier {
 		at := slices.IndexFunc(now, func(u User) bool { return u.Name == earlier[i].Name })
 		if at < 0 {
-			return fmt.Errorf("user %s has logged in, and passwords are not stored: add --user %s",
+			return fmt.Errorf("the password of %s is not stored: add --user %s",
 				earlier[i].Name, shell.Quote(earlier[i].Name+":PASSWORD"))
 		}
 		earlier[i].Password = now[at].Password

@@ -29,7 +29,7 @@ func TestATryStoresNoPasswordOfAURL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Settings.SetPasswords(nil); !strings.Contains(fmt.Sprint(err), "--user app@db:PASSWORD") {
+	if err := r.Settings.SetPasswords(nil); !strings.Contains(fmt.Sprint(err), "is not stored: add --user app@db:PASSWORD") {
 		t.Errorf("without the password: %v", err)
 	}
 	if err := r.Settings.SetPasswords([]login.User{{Name: "app@db", Password: password}}); err != nil {

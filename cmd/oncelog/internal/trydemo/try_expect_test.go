@@ -80,3 +80,11 @@ func TestExpectSucceedsOnlyIfTheGuaranteeWasShown(t *testing.T) {
 		}
 	}
 }
+
+func TestALossInAnInferredTopicNamesTheWayOutForALog(t *testing.T) {
+	for c, want := range map[*shownTry]bool{{log: -1}: true, {receipts: -1}: false} {
+		if why := c.result().Fails(verdict.AtLeastOnce); why == "" || strings.Contains(why, "--match") != want {
+			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}

@@ -67,6 +67,16 @@ func TestAConditionStandsBelowTheVerdict(t *testing.T) {
 	}
 }
 
+func TestAConditionOnAcksNamesItsTopics(t *testing.T) {
+	write := func(topic string, acks int16) story.Line {
+		return story.Line{API: "Produce", Acks: acks, Parts: []story.Part{{Topic: topic}}}
+	}
+	_, text := qualified([]story.Line{write("metrics", 0), write("audit", 1), write("receipts", -1)})
+	if !strings.Contains(text, "writes to metrics with acks=0") || !strings.Contains(text, "writes to audit with acks=1") {
+		t.Error(text)
+	}
+}
+
 func TestLongOutagesAreInTheFirstLine(t *testing.T) {
 	for i, loses := range [][]plan.Act{{"reject-long"}, {"reject-long", "reject"}, {"reject-long", plan.KillApplied}, nil} {
 		_, text := qualified([]story.Line{{API: "Produce", Acks: -1, Parts: []story.Part{{Topic: "receipts", Keys: []string{"a"}}}}}, loses...)

@@ -91,7 +91,7 @@ func (r *Result) Qualify() {
 		e.Conditions, e.OnlyLongOutages = r.abortedWithoutFailure(e.Name), r.losesOnlyInLongOutages(e.Name)
 		for _, s := range weakSettings {
 			if traits.Has(s.trait) {
-				e.Conditions = append(e.Conditions, s.Caveat)
+				e.Conditions = append(e.Conditions, r.withTopics(s.Caveat, s.trait))
 			}
 			if e.WeakAcks == "" && slices.ContainsFunc(r.Tried, func(one Run) bool { return one.WeakAcks[e.Name].Has(s.trait) }) {
 				e.WeakAcks = s.ID
@@ -100,6 +100,22 @@ func (r *Result) Qualify() {
 	}
 	r.listHazards()
 	r.Unchecked = append(Unchecked(r), r.HazardsSentence())
+}
+
+// withTopics returns c, whose text now names the topics that were written with the weak acks of trait, if any.
+func (r *Result) withTopics(c Caveat, trait judge.Traits) Caveat {
+	var topics []string
+	for i := range r.Tried {
+		for topic, acks := range r.Tried[i].WeakAcks {
+			if acks.Has(trait) && !slices.Contains(topics, topic) {
+				topics = append(topics, topic)
+			}
+		}
+	}
+	if slices.Sort(topics); len(topics) > 0 {
+		c.Text = strings.Replace(c.Text, " with ", " to "+story.ListOf(topics, len(topics))+" with ", 1)
+	}
+	return c
 }
 
 // UpdateHazards lists the unchecked hazards again, after the runs that follow r.Tried.

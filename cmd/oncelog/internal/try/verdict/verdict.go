@@ -24,7 +24,9 @@ func (r *Result) Fails(expected Guarantee) string {
 		e := &r.Effects[i]
 		switch {
 		case e.Inferred && e.Lost > 0 && expected.forbids(judge.Lost):
-			return fmt.Sprintf("%s loses records in run %d, but --expect is %s", e.Name, e.LostRun, expected)
+			return fmt.Sprintf("%s loses records in run %d, but --expect is %s. If that topic is only a log, turn it off for the try, "+
+				`or pass a --match that fits the results but not its lines, such as --match '^(\S+)$' for results that are just a key`,
+				e.Name, e.LostRun, expected)
 		case e.Inferred:
 			continue
 		case e.Guarantee == None && expected != None:
