@@ -72,6 +72,7 @@ func TestNoStartWithLessProtection(t *testing.T) {
 		{guarded, set{protocols: "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"}, ""},
 		{guarded, set{"cluster.id": ""}, ""}, // it does not open the controller listener
 		{openCluster, set{protocols: "PLAINTEXT:PLAINTEXT,CONTROLER:SSL"}, "CONTROLLER:SASL_SSL"},
+		{openCluster, set{protocols: "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL"}, "the map or a listener has a protocol with TLS or logins"},
 		{openCluster, set{protocols: "PLAINTEXT:PLAINTEXT"}, ""},
 		{openCluster, nil, ""},
 

@@ -36,7 +36,7 @@ func (s *Broker) protocolsIn(p Plan) (protocols []string) {
 }
 
 // checkControllerProtocol returns an error if the broker would open a controller listener that the
-// protocol map lacks, although its settings ask for TLS or logins elsewhere.
+// protocol map lacks, although the map or a listener has a protocol with TLS or logins.
 // Source: AbstractKafkaConfig.effectiveListenerSecurityProtocolMap.
 func (s *Broker) checkControllerProtocol(p Plan) error {
 	if !p.Joins || s.ProtocolOf(p.Controller.Name) != "" {
@@ -50,7 +50,8 @@ func (s *Broker) checkControllerProtocol(p Plan) error {
 	if !slices.ContainsFunc(protocols, UsesTLS) && !slices.ContainsFunc(protocols, UsesSASL) {
 		return nil
 	}
-	return fmt.Errorf("listener.security.protocol.map lacks the controller listener, although other listeners have TLS or logins. "+
+	return fmt.Errorf("listener.security.protocol.map lacks the controller listener, "+
+		"although the map or a listener has a protocol with TLS or logins. "+
 		"Add %[1]s:SASL_SSL, or %[1]s:PLAINTEXT if everybody who reaches that listener may join the cluster as a broker", p.Controller.Name)
 }
 

@@ -28,7 +28,10 @@ func openRunDir(path string) (runDir, error) {
 	entries, err := os.ReadDir(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return runDir{path: path, created: true}, os.MkdirAll(path, 0o700)
+		if err := os.MkdirAll(path, 0o700); err != nil {
+			return runDir{}, cli.Usage("--dir: %w; name a new or empty directory", err)
+		}
+		return runDir{path: path, created: true}, nil
 	case err != nil:
 		return runDir{}, cli.Usage("--dir: %w", err)
 	case len(entries) > 0:

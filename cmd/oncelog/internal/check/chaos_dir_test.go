@@ -50,6 +50,19 @@ func TestChaosRefusesADirectoryWithFiles(t *testing.T) {
 	}
 }
 
+func TestChaosRefusesADirectoryThatItCannotCreate(t *testing.T) {
+	root := t.TempDir()
+	link := filepath.Join(root, "link")
+	if err := os.Symlink(filepath.Join(root, "nowhere"), link); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{link, filepath.Join(link, "run")} {
+		if _, err := openRunDir(path); err == nil || cli.ExitCode(t.Context(), err) != cli.ExitUsage {
+			t.Errorf("%s: %v, want --dir refused", path, err)
+		}
+	}
+}
+
 func TestChaosDeletesOnlyWhatItHasCreated(t *testing.T) {
 	for name, test := range map[string]struct {
 		exists bool

@@ -112,3 +112,18 @@ func TestNoHiddenUserPassesAnAuthorizer(t *testing.T) {
 		}
 	}
 }
+
+func TestAStraySettingStartsIfAllListenersRequireCertificates(t *testing.T) {
+	for settings, starts := range map[string]bool{
+		"listeners=SSL://:1 ssl.client.auth=required":                             true,
+		"listeners=SSL://:1 ssl.client.auth=requested":                            false,
+		"listeners=SSL://:1,SASL_SSL://:2 ssl.client.auth=required":               false, // SASL_SSL needs a setting of its own
+		"listeners=SASL_SSL://:1 listener.name.sasl_ssl.ssl.client.auth=required": true,
+	} {
+		f := devFlags{brokers: 1}
+		f.set = strings.Fields(settings + " listener.name.old.ssl.client.auth=required")
+		if _, err := f.devProperties(false); (err == nil) != starts || starts && len(f.warnings) != 1 {
+			t.Errorf("%s: %v, with the warnings %q", settings, err, f.warnings)
+		}
+	}
+}

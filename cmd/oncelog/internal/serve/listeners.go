@@ -60,16 +60,27 @@ func protocolOf(properties map[string]string, name string) string {
 // listenerPrefix returns the prefix of the settings that apply only to the named listener.
 func listenerPrefix(name string) string { return auth.ListenerPrefix + strings.ToLower(name) + "." }
 
+const clientAuth = "ssl.client.auth"
+
+func isRequired(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "required") }
+
+// lacksClientAuth reports whether the named listener has TLS, but neither requires certificates nor
+// has an ssl.client.auth of its own. The setting without a prefix does not apply to SASL_SSL.
+func lacksClientAuth(properties map[string]string, name string) bool {
+	protocol := protocolOf(properties, name)
+	inherits := protocol == "SSL" && isRequired(properties[clientAuth])
+	return strings.HasSuffix(protocol, "SSL") && !inherits && properties[listenerPrefix(name)+clientAuth] == ""
+}
+
 // checkListenerSettings warns of each setting with the prefix of a listener that does not exist. It
 // returns a usage error instead if such a setting requires certificates, and may be meant for a
 // listener that would then be open. added names the listeners that are not in properties yet.
 func (f *brokerFlags) checkListenerSettings(properties map[string]string, added ...string) error {
-	const clientAuth = "ssl.client.auth"
 	names := slices.Concat(added, []string{firstClientListener(properties)})
-	meant := "" // the prefix of a listener with TLS that has no ssl.client.auth of its own
+	meant := "" // the prefix of the first listener that lacks ssl.client.auth
 	for _, l := range splitListeners(properties["listeners"]) {
 		names = append(names, l.name)
-		if strings.HasSuffix(protocolOf(properties, l.name), "SSL") && properties[listenerPrefix(l.name)+clientAuth] == "" {
+		if lacksClientAuth(properties, l.name) {
 			meant = cmp.Or(meant, listenerPrefix(l.name))
 		}
 	}
@@ -81,7 +92,7 @@ func (f *brokerFlags) checkListenerSettings(properties map[string]string, added 
 		if belongs || !strings.HasPrefix(setting, auth.ListenerPrefix) {
 			continue
 		}
-		requires := strings.HasSuffix(setting, "."+clientAuth) && strings.EqualFold(strings.TrimSpace(properties[setting]), "required")
+		requires := strings.HasSuffix(setting, "."+clientAuth) && isRequired(properties[setting])
 		if requires && meant != "" {
 			return cli.Usage("the setting %s belongs to no listener; remove it, or write %s", setting, meant+clientAuth)
 		}
