@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -72,13 +73,14 @@ var hazards = []hazard{
 	{"state-not-restored", judge.Consumes, "a restart between two records of one key", inRuns(judge.RestartWithinKey)},
 }
 
-// weakSettings break a guarantee in situations that the verdict does not cover.
+// weakSettings break a guarantee in situations that the verdict does not cover. In the texts on
+// acks, withTopics fills in the topics.
 var weakSettings = []struct {
 	trait judge.Traits
 	Caveat
 }{
-	{judge.Acks0, Caveat{"acks-0", "The program writes with acks=0, so any failed write loses records unnoticed."}},
-	{judge.Acks1, Caveat{"acks-1", "The program writes with acks=1, so it can lose records if a leader fails."}},
+	{judge.Acks0, Caveat{"acks-0", "The program writes%s with acks=0, so any failed write loses records unnoticed."}},
+	{judge.Acks1, Caveat{"acks-1", "The program writes%s with acks=1, so it can lose records if a leader fails."}},
 	{judge.ReadsUncommitted, Caveat{"read-uncommitted", "The program reads with read_uncommitted, so it also gets aborted records."}},
 	{judge.TV1, Caveat{"tv1", "The client uses the older transaction protocol (TV1), so a late request can split a transaction."}},
 }
@@ -104,6 +106,9 @@ func (r *Result) Qualify() {
 
 // withTopics returns c, whose text now names the topics that were written with the weak acks of trait, if any.
 func (r *Result) withTopics(c Caveat, trait judge.Traits) Caveat {
+	if trait != judge.Acks0 && trait != judge.Acks1 {
+		return c
+	}
 	var topics []string
 	for i := range r.Tried {
 		for topic, acks := range r.Tried[i].WeakAcks {
@@ -112,9 +117,11 @@ func (r *Result) withTopics(c Caveat, trait judge.Traits) Caveat {
 			}
 		}
 	}
+	where := ""
 	if slices.Sort(topics); len(topics) > 0 {
-		c.Text = strings.Replace(c.Text, " with ", " to "+story.ListOf(topics, len(topics))+" with ", 1)
+		where = " to " + story.ListOf(topics, len(topics))
 	}
+	c.Text = fmt.Sprintf(c.Text, where)
 	return c
 }
 
