@@ -48,8 +48,9 @@ func (n *nemesis) drawCore(random *rand.Rand) []int32 {
 	return core
 }
 
-// slowOperations is how many times the delay of a slow disk or link may add to the time until a partition accepts a write (guarantee 29).
-const slowOperations = 15
+// These are how many times the delay of a slow disk or link may add to the time until a partition
+// accepts a write, without and with oncelog.fsync=always (guarantee 29).
+const slowOperations, slowSyncedOperations = 15, 30
 
 // copyOperations is how many more a slow disk gets if its replica may first have to copy a compacted log. The guarantees do not
 // bound the time to catch up, which grows with the number of files.
@@ -57,10 +58,14 @@ const copyOperations = 150
 
 // slack returns the time that the plan's lingering slowness may add until a partition accepts a write.
 func (p plan) slack() time.Duration {
-	if copies := p.smallSegments || p.tidies; copies && p.lingering.kind != slow {
-		return (slowOperations + copyOperations) * p.lingering.delay
+	operations := slowOperations
+	if p.synced {
+		operations = slowSyncedOperations
 	}
-	return slowOperations * p.lingering.delay
+	if copies := p.smallSegments || p.tidies; copies && p.lingering.kind != slow {
+		operations += copyOperations
+	}
+	return time.Duration(operations) * p.lingering.delay
 }
 
 // leaveMajorityAlone ends the plan's faults, and gives the nodes outside a random majority a fault that lasts. One
