@@ -90,13 +90,18 @@ func connect(t *testing.T, cmd *exec.Cmd) *echo {
 
 func (e *echo) expectAlive(t *testing.T) {
 	t.Helper()
+	e.ping(t)
+	e.closeTheirs()
+}
+
+func (e *echo) ping(t *testing.T) {
+	t.Helper()
 	if _, err := fmt.Fprintln(e.in, "ping"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := e.out.ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}
-	e.closeTheirs()
 }
 
 // closeTheirs closes the ends of the pipes that the process has inherited, so that the output ends with the process.
@@ -159,10 +164,11 @@ func TestRunKillsWhenTheContextEnds(t *testing.T) {
 	defer cancel()
 	result := make(chan error, 1)
 	go func() { result <- Run(ctx, cmd) }()
-	child.expectAlive(t)
+	child.ping(t)
 	cancel()
 	if err := <-result; err == nil {
 		t.Error("Run returns no error")
 	}
+	child.closeTheirs() // not earlier, because Run uses them in another goroutine
 	child.expectEnd(t)
 }
