@@ -43,9 +43,17 @@ func TestStrictModeShowsEachBehavior(t *testing.T) {
 }
 
 // Without the mode, a marker or a slow machine can be late by chance. So each probe has several attempts to report "not seen".
-func TestProbesSeeNothingByDefault(t *testing.T) {
+// Only the list of all topics is never sorted.
+func TestProbesSeeOnlyUnsortedTopicsByDefault(t *testing.T) {
 	o := oncelog{program: *oncelogProgram, brokers: 1}
 	eachProbe(t, o, func(c *cluster, p probe) error {
+		if p.name == "order of all topics in Metadata" {
+			got, err := o.measure(c, p, 3)
+			if err == nil && got.seen != got.attempts {
+				err = fmt.Errorf("%s: seen in %s attempts", p.name, got)
+			}
+			return err
+		}
 		const attempts = 100
 		for range attempts {
 			if got, err := o.measure(c, p, 1); err != nil || got.seen == 0 {
