@@ -112,7 +112,7 @@ func TestAReaderOfThePageWaits(t *testing.T) {
 	tb.press(t, "More options")
 	tb.do(t, chromedp.SendKeys(chromedp.CSS("#send-transaction"), "leave open"))
 	tb.press(t, "Send")
-	tb.told(t, "The transaction is open.")
+	tb.told(t, "The transaction was left open.")
 	tb.press(t, "Read")
 	tb.until(t, soon, "what it waits for", `document.querySelector('.got[data-records="0"]')?.innerText.includes('It waits at offset 0 of orders-0, because a transaction is open: page.')`)
 	tb.judge(t)

@@ -1,4 +1,5 @@
 // Describes elements and renders them into the page. Data from clients is always inserted as text: no string is ever parsed as markup.
+import { marked } from './press.js'
 
 const SVG = 'http://www.w3.org/2000/svg'
 
@@ -80,7 +81,7 @@ function update(node, next) {
     if (node.data !== text) node.data = text
     return
   }
-  const { attributes } = next
+  const attributes = marked(next.attributes)
   for (const name in attributes) {
     if (!there(attributes[name])) continue
     const text = textOf(name, attributes[name])

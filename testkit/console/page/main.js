@@ -26,6 +26,7 @@ import { announce } from './announce.js'
 import { hasLocks } from './deliveries.js'
 import { linked, remember } from './link.js'
 import * as player from './player.js'
+import { press } from './press.js'
 import { parseRecord, showsRecords } from './records/address.js'
 import { Store } from './store.js'
 import { chooseFirstView, showsStart, showView } from './tabs.js'
@@ -160,7 +161,7 @@ for (const part of [...Object.values(parts), player]) Object.assign(does, part.a
 // act runs the action of an element. Sending a record or injecting a fault returns the page from the past to the present.
 function act(element) {
   if (store.at !== null && !page.running && element.closest('.dock')) store.seek(null)
-  return attempt(() => does[element.dataset.do](element.dataset.arg, page, store))
+  return attempt(() => press(element, () => does[element.dataset.do](element.dataset.arg, page, store)))
 }
 
 // attempt calls an action, stores its error message for display, and schedules a redraw.

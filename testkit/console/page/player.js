@@ -3,6 +3,7 @@
 import { show } from './dom.js'
 import { drawFitting } from './layouts.js'
 import { linked, remember } from './link.js'
+import { release } from './press.js'
 import { poster } from './panels/demos.js'
 import { outages } from './panels/picture.js'
 import { stage } from './panels/stage.js'
@@ -107,6 +108,7 @@ async function begin(name, page, store) {
     const demos = await ask('GET', 'api/demos')
     run.demo = named(demos) // where it plays depends on which brokers are running
     run.blocker = demos.find(demo => demo.playing)
+    release('demo', 'watch', 'again', 'replace', 'recover') // the stage now shows the run, and these buttons may end it
     if (page.running === run && !run.blocker) await run.play()
   } finally {
     if (run.steps.length === 0 && !run.blocker && page.running === run) page.running = null // it never started

@@ -2,10 +2,11 @@
 import { makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { isOpenOnPage, isPending, isSending } from '../facts.js'
+import { release } from '../press.js'
 import { ask, read } from '../server.js'
 import { partitionName, plural, range } from '../words.js'
 
-const maxAnswers = 3, maxWaiting = 3
+const maxAnswers = 3, maxKept = 6, maxCount = 100
 const eventTime = 5000 // milliseconds for which a lesson waits for the events of a send that has its result
 
 export const answers = [] // the results of sends, newest first
@@ -28,15 +29,19 @@ export const choices = () => ({
 export const actions = {
   async send(_, page, store) {
     if (mustWait) return
+    const value = field('value').value, count = Number(field('count').value || 1), topic = field('topic').value
+    if (!Number.isInteger(count) || count < 1 || count > maxCount) throw new Error(`“How many” must be a whole number from 1 to ${maxCount}.`)
     mustWait = Boolean(page.lesson)
-    const value = field('value').value, count = field('count').valueAsNumber, topic = field('topic').value
     if (history.state?.sentTo !== topic) history.replaceState({ sentTo: topic }, '') // for firstTopic after a reload
     const { partition, key, idempotent, acks, transaction } = choices()
     await post(store, 'api/records', count > 1 ? plural(count, 'record') : 'Record', {
-      topic, partition, key, value, count: Number.isNaN(count) ? 1 : count, idempotent, acks, transaction,
+      topic, partition, key, value, count, idempotent, acks, transaction,
     })
   },
-  async endTransaction(end, page, store) { await post(store, `api/records/${end}`, 'Transaction', {}) },
+  async endTransaction(end, page, store) {
+    const t = openTransaction(store.live)
+    if (t && !endOf(t)) await post(store, `api/records/${end}`, 'Transaction', {}, nameOf(t))
+  },
   read(_, page, store) {
     stop()
     const { isolation, from } = choices(), asked = { topic: field('topic').value, isolation, from }
@@ -60,12 +65,14 @@ export function forget() {
   stop()
   reader = null
   answers.length = 0
+  release('send', 'endTransaction')
 }
 
-async function post(store, path, what, order) {
-  const one = { what, ...order, after: store.live.event, send: order.topic !== undefined && ++sends }
+// post sends an order, and keeps its result in answers. ends names the transaction that it ends.
+async function post(store, path, what, order, ends) {
+  const one = { what, ...order, ends, after: store.live.event, send: order.topic !== undefined && ++sends }
   answers.unshift(one)
-  answers.length = Math.min(answers.length, maxAnswers + maxWaiting)
+  answers.splice(0, Infinity, ...answers.filter((a, i) => i < maxKept || isPending(a)))
   store.changed()
   try {
     one.sent = await ask('POST', path, order)
@@ -78,10 +85,10 @@ async function post(store, path, what, order) {
   }, eventTime)
 }
 
-// isFull reports whether another send must wait. A lesson allows one at a time, because it assigns each request to the newest send.
+// isFull reports whether a lesson's next send must wait for the events of the last one: it assigns each request to the newest send.
 // It stops waiting for events that do not come, such as those of a record with acks=0 whose broker is down.
 function isFull(view, page) {
-  if (!page.lesson) return answers.filter(isPending).length >= maxWaiting
+  if (!page.lesson) return false
   return answers.some(isPending) || !answers[0]?.isOld && isSending(view, answers)
 }
 
@@ -94,7 +101,7 @@ export function draw(view, page) {
     h('div', { class: page.more.options ? 'writing all' : 'writing' },
       h('div', { class: 'split' }, h('h2', {}, 'Send a record'), more(page, 'options')),
       // Enter presses its button, without a real submit.
-      h('form', { method: 'dialog', class: 'send', 'aria-label': 'Send records' }, form(view, state)),
+      h('form', { method: 'dialog', novalidate: true, class: 'send', 'aria-label': 'Send records' }, form(view, state)),
       answers.length > 0
         ? h('ul', { class: 'answers', 'aria-live': 'polite' }, shownAnswers().map(answer))
         : h('p', { class: 'unanswered soft' }, '{n} counts up with each record. The broker’s response appears here.'),
@@ -137,7 +144,7 @@ function form(view, state) {
     labeled('send-value', 'Value', h('input', { id: 'send-value', size: 9, value: 'order-{n}' }), '{n} is the number of the record. It counts up.'),
     select('send-partition', 'Partition', [[-1, 'any'], ...partitions.map(n => [n])]),
     labeled('send-key', 'Key', h('input', { id: 'send-key', size: 4, placeholder: 'none' }), 'Records with the same key go to the same partition'),
-    labeled('send-count', 'How many', h('input', { id: 'send-count', type: 'number', min: 1, max: 100, value: 1 })),
+    labeled('send-count', 'How many', h('input', { id: 'send-count', type: 'number', min: 1, max: maxCount, value: 1 })),
     select('send-acks', 'acks', idempotent ? [['all']] : [['all'], ['1'], ['0']]),
     select('send-transaction', 'Transaction', [['', 'none'], ...['commit', 'abort', 'open'].map(end => [end, end === 'open' ? 'leave open' : end, !idempotent])]),
     labeled('send-idempotent', 'Idempotent', h('input', { id: 'send-idempotent', type: 'checkbox', checked: true, disabled: inTransaction }), inTransaction ? 'A transaction needs an idempotent producer' : 'The broker recognizes a retry by its producer id and sequence number'),
@@ -158,12 +165,21 @@ function firstTopic(view, topics) {
   return view.topic || (first?.name ?? 'orders')
 }
 
+const nameOf = t => `${t.pid} ${t.epoch} ${t.started_ms}`
+
+// endOf returns the answer of the request that is ending a transaction, or has ended it.
+const endOf = t => answers.find(a => a.ends === nameOf(t) && !a.error && !a.sent?.error)
+
+// openTransaction returns the page's open transaction. The state still has it for a moment after the response to its end.
+const openTransaction = state => state.transactions.find(t => isOpenOnPage(t) && !endOf(t)?.sent)
+
 // open draws the buttons that end the page's open transaction.
 function open(state) {
-  const t = state.transactions.find(isOpenOnPage)
+  const t = openTransaction(state)
+  const button = (end, text) =>
+    h('button', { type: 'button', 'data-do': 'endTransaction', 'data-arg': end, 'aria-disabled': Boolean(endOf(t)) }, text)
   return t && h('p', { class: 'note', 'data-key': 'open' }, 'Your transaction is open: read_committed consumers wait for it. ',
-    h('button', { type: 'button', 'data-do': 'endTransaction', 'data-arg': 'commit' }, 'Commit'), ' ',
-    h('button', { type: 'button', 'data-do': 'endTransaction', 'data-arg': 'abort' }, 'Abort'))
+    button('commit', 'Commit'), ' ', button('abort', 'Abort'))
 }
 
 // shownAnswers returns the newest results, and all pending ones.
@@ -178,7 +194,7 @@ function answer(a) {
   return line(failed || a.sent.error ? 'bad' : 'good', parts.join(' '))
 }
 
-const ended = { open: 'The transaction is open.', committed: 'The transaction was committed.', aborted: 'The transaction was aborted.' }
+const ended = { open: 'The transaction was left open.', committed: 'The transaction was committed.', aborted: 'The transaction was aborted.' }
 
 // stored describes where the records are stored, according to the responses that the client got.
 function stored(a) {

@@ -35,20 +35,13 @@ function buttons(changing, ...reading) {
 }
 
 // opener returns a button that opens a dialog, or shows the error if that fails.
-function opener(text, open, attributes) {
-  const element = button(text, async () => {
-    if (element.hasAttribute('aria-disabled')) return
-    element.setAttribute('aria-disabled', 'true')
-    try {
-      await open()
-    } catch (error) {
-      openDialog({ title: text, fields: [paragraph({ class: 'bad' }, error.message)] })
-    } finally {
-      element.removeAttribute('aria-disabled')
-    }
-  }, attributes)
-  return element
-}
+const opener = (text, open, attributes) => button(text, async () => {
+  try {
+    await open()
+  } catch (error) {
+    openDialog({ title: text, fields: [paragraph({ class: 'bad' }, error.message)] })
+  }
+}, attributes)
 
 function createTopic() {
   const name = make(h('input', { required: true, maxlength: 249, autofocus: true, spellcheck: 'false' }))

@@ -93,7 +93,8 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
   const place = row(labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition.select, { class: 'side' }))
   const editors = [key.element, value.element, headers.element]
   const fields = [notes.length && paragraph({}, notes.join(' ')), place, partition.note, ...editors, without]
-  const dialog = openDialog({ title, fields, action: 'Send', submit })
+  const waiting = 'Sending… The record may be stored even if you close this dialog.'
+  const dialog = openDialog({ title, fields, action: 'Send', submit, waiting })
   value.field.focus()
   value.field.setSelectionRange(0, 0)
   value.field.scrollTop = 0

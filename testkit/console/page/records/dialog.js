@@ -1,39 +1,34 @@
 // A modal dialog with a form. Its fields are created once, so nothing redraws what the user is typing.
 import { h, make, show } from '../dom.js'
+import { press } from '../press.js'
+
+const working = 'Waiting for the response… The change may be made even if you close this dialog.'
 
 // openDialog shows a title, fields and a button that calls submit. If submit throws, the dialog stays open and shows why.
-// If it returns a message, the dialog shows that in place of the fields; otherwise it closes.
-export function openDialog({ title, fields, action, danger = false, submit }) {
+// If it returns a message, the dialog shows that in place of the fields; otherwise it closes. Until then it shows the text waiting.
+export function openDialog({ title, fields, action, danger = false, submit, waiting = working }) {
   const dialog = make(h('dialog', { class: 'change', 'aria-label': title }, h('form', { method: 'dialog' },
     h('h2', {}, title),
     h('div', { class: 'fields' }),
+    h('p', { class: 'waiting note', 'aria-live': 'polite' }),
     h('p', { class: 'bad', role: 'alert' }),
     h('div', { class: 'buttons' },
       h('button', { type: 'button', class: 'close', autofocus: danger }, action ? 'Cancel' : 'Close'),
       action && h('button', { class: danger ? 'submit danger' : 'submit main' }, action)))))
-  const [body, problem, close, button] = ['.fields', '[role=alert]', '.close', '.submit'].map(part => dialog.querySelector(part))
+  const [body, close, button] = ['.fields', '.close', '.submit'].map(part => dialog.querySelector(part))
   body.append(...fields.filter(Boolean))
 
-  function finish(message) {
+  async function finish() {
+    const message = await submit()
     if (!message) return dialog.close()
     show(body, h('p', { role: 'status' }, message))
     button.remove()
-    close.textContent = 'Close'
     close.focus()
   }
 
-  dialog.addEventListener('submit', async event => {
+  dialog.addEventListener('submit', event => {
     event.preventDefault()
-    if (button.hasAttribute('aria-disabled')) return // a second click would send a duplicate
-    button.setAttribute('aria-disabled', 'true')
-    show(problem)
-    try {
-      finish(await submit())
-    } catch (error) {
-      show(problem, reasonOf(error))
-    } finally {
-      button.removeAttribute('aria-disabled')
-    }
+    press(button, () => attemptIn(dialog, finish, waiting))
   })
   dialog.addEventListener('click', event => {
     if (event.target === close || event.target.closest('a[href]')) dialog.close()
@@ -42,6 +37,26 @@ export function openDialog({ title, fields, action, danger = false, submit }) {
   document.body.append(dialog)
   dialog.showModal()
   return dialog
+}
+
+// attemptIn runs an action of a dialog, and shows its error. Meanwhile the fields cannot be changed, and nothing offers to cancel it.
+export async function attemptIn(dialog, action, waiting = working) {
+  const [body, note, problem, close] = ['.fields', '.waiting', 'form > [role=alert]', '.close'].map(part => dialog.querySelector(part))
+  const focused = document.activeElement
+  show(problem)
+  show(note, waiting)
+  show(close, 'Close')
+  body.inert = true
+  try {
+    await action()
+  } catch (error) {
+    if (dialog.open) show(problem, reasonOf(error))
+    else openDialog({ title: dialog.ariaLabel, fields: [paragraph({ class: 'bad' }, reasonOf(error))] })
+  }
+  body.inert = false
+  show(note)
+  if (dialog.querySelector('.submit')) show(close, 'Cancel')
+  if (body.contains(focused)) focused.focus()
 }
 
 // reasonOf returns the message for an error. fetch throws a TypeError when no response arrives.
@@ -82,8 +97,9 @@ export function row(...fields) {
 
 export const paragraph = (attributes, ...children) => make(h('p', attributes, children))
 
+// button returns a button that calls click. If that returns a promise, the button is busy until it settles.
 export function button(text, click, attributes = {}) {
   const element = make(h('button', { type: 'button', ...attributes }, text))
-  element.addEventListener('click', click)
+  element.addEventListener('click', () => press(element, click))
   return element
 }
