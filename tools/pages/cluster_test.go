@@ -179,6 +179,9 @@ func TestRecordsThatOnlyTheOldLeaderHad(t *testing.T) {
 	<-written
 	tb.until(t, patience, "what was lost", `/ \d+ acknowledged records? of orders-0 (was|were) lost \(acks=1\)/.test(document.querySelector('.effect.bad')?.innerText)`)
 	lost := eval[int](t, tb, `Number(/(\d+) acknowledged/.exec(document.querySelector('.effect').innerText)[1])`)
+	if headline := eval[string](t, tb, `document.querySelector('.verdict').innerText`); !strings.HasSuffix(headline, " lost") {
+		t.Errorf("before the old leader is back, the headline is %q", headline)
+	}
 	tb.on(t, leader, "Reconnect")
 	tb.until(t, patience, "the end", fmt.Sprintf(`document.querySelector('.effect').innerText.endsWith('Broker %d is back and has caught up.')`, leader))
 	stored := eval[int](t, tb, `Number(document.querySelector('[data-count="stored"]').dataset.value)`)

@@ -1,5 +1,6 @@
 // Describes the effect of the newest broker failure on the partitions, based on the events and the current logs.
 import { newest } from './exchanges.js'
+import { recordsIn } from './losses.js'
 import { exact } from './store.js'
 import { partitionName, plural } from './words.js'
 
@@ -16,42 +17,55 @@ export function brokersUp(nodes) {
 // leader may have been elected.
 export const precedes = (e, failure) => e.n < failure.n && (!failure.took_us || exact(e.at) <= exact(failure.at) - failure.took_us / 1e6)
 
-// effectOf returns the description of the newest failure, or null if no broker has failed. Its field bad is true if records were lost
-// or a partition is unavailable.
-export function effectOf(state, events, exchanges) {
+// effectOf returns the description of the newest failure for the partitions of a view, whose totals are given. It returns null if no
+// broker has failed. Its field bad is true if the failure has lost records, or a partition is unavailable.
+export function effectOf(view, totals) {
+  const { state, events } = view
   const began = events.findLast(e => e.kind === 'broker' && failures[e.state])
   if (!began) return null
   const up = id => state.nodes.find(n => n.id === id)?.state === 'up'
-  const partitions = state.topics.filter(t => !t.internal).flatMap(t => t.partitions.map(p => ({ ...p, topic: t.name, name: `${t.name}-${p.partition}` })))
+  const partitions = view.partitions()
   const elections = Map.groupBy(events.filter(e => e.kind === 'leader' && e.leader >= 0), partitionName)
-  const recovered = p => up(p.leader) && successor(elections.get(p.name) ?? [], began).next // by an unclean election
-  const stopped = partitions.filter(p => p.replicas.filter(up).length * 2 <= p.replicas.length && !recovered(p))
-  const led = partitions.map(p => ({ p, ...successor(elections.get(p.name) ?? [], began) })).filter(x => x.led && !stopped.includes(x.p))
-  const moved = led.filter(x => x.next), waiting = led.filter(x => !x.next && !up(x.p.leader)).map(x => x.p)
-  const acked = Map.groupBy(acknowledged(exchanges).filter(e => e.node === began.node), partitionName)
-  const lost = moved.map(x => ({ p: x.p, n: lostOf(x.p, acked.get(x.p.name) ?? []) })).filter(x => x.n > 0)
-  const known = moved.every(x => state.told >= x.next.n) // the logs come from the new leaders
+  const all = partitions.map(p => ({ p, ...successor(elections.get(p.name) ?? [], began) }))
+  const recovered = x => view.isLed(x.p) && x.next // by an unclean election
+  const stopped = all.filter(x => x.p.replicas.length > 0 && x.p.replicas.filter(up).length * 2 <= x.p.replicas.length && !recovered(x))
+    .map(x => x.p)
+  const led = all.filter(x => x.before?.leader === began.node && !stopped.includes(x.p))
+  const elected = led.filter(x => x.next), moved = elected.filter(x => x.next.leader !== began.node)
+  const waiting = led.filter(x => !x.next && !view.isLed(x.p)).map(x => x.p)
+  const lost = all.filter(x => x.before?.leader === began.node)
+    .map(({ p, before }) => ({ p, batches: view.lost(p).filter(e => e.leader_epoch === before.leader_epoch) }))
+    .filter(x => x.batches.length > 0)
+  const known = elected.length > 0 && elected.every(x => state.told >= x.next.n) && totals.unread === 0 // from the new leaders
   const covered = events.length - events.lastIndexOf(began) < newest / 2 // the exchanges include the last writes before it
+  const ledNone = all.length > 0 && all.every(x => x.before) && led.length + stopped.length === 0
   return {
-    node: began.node, bad: stopped.length > 0 || lost.length > 0 && known,
+    node: began.node, bad: stopped.length > 0 || lost.length > 0,
     text: [
       `Broker ${began.node} ${failures[began.state]}.`,
       moved.length > 0 && move(moved, began),
       waiting.length > 0 && `${names(waiting)} ${waiting.length > 1 ? 'wait' : 'waits'} for a new leader.`,
       stopped.length > 0 && `${names(stopped)} ${stops(stopped, up)}: ${missing(stopped[0], state.nodes)}.`,
-      partitions.length > 0 && led.length + stopped.length === 0 && 'It led no partition, so nothing moved.',
-      known && moved.length > 0 && (lost.length === 0 ? covered && 'No acknowledged record was lost.' :
-        `${plural(lost.reduce((n, x) => n + x.n, 0), 'acknowledged record')} of ${names(lost.map(x => x.p))} ${lost.length > 1 || lost[0].n > 1 ? 'were' : 'was'} lost (acks=1): only broker ${began.node} had stored ${lost.length > 1 || lost[0].n > 1 ? 'them' : 'it'}.`),
+      ledNone && `It led no partition${view.topic ? ` of ${view.topic}` : ''}, so nothing moved.`,
+      lost.length > 0 && loss(lost, began),
+      known && covered && totals.lost === 0 && 'No acknowledged record was lost.',
       back(events, began, partitions, up),
     ].filter(Boolean).join(' '),
   }
 }
 
-// successor returns whether the broker led a partition when it failed, and the event that named the next leader. Both are unknown if
-// the previous election is no longer among the events.
+// successor returns the last election before a failure, and the one that named the next leader. Both are unknown if the first is no
+// longer among the events.
 function successor(elections, began) {
   const before = elections.findLast(e => precedes(e, began))
-  return { led: before?.leader === began.node, next: elections.find(e => !precedes(e, began) && e.leader_epoch > before?.leader_epoch) }
+  return { before, next: elections.find(e => !precedes(e, began) && e.leader_epoch > before?.leader_epoch) }
+}
+
+// loss describes the batches that partitions have lost with their leader. An unclean election can also lose replicated ones.
+function loss(lost, began) {
+  const batches = lost.flatMap(x => x.batches), n = recordsIn(batches)
+  const cause = batches.some(e => e.replicated) ? '' : ` (acks=1): only broker ${began.node} had stored ${n > 1 ? 'them' : 'it'}`
+  return `${plural(n, 'acknowledged record')} of ${names(lost.map(x => x.p))} ${n > 1 ? 'were' : 'was'} lost${cause}.`
 }
 
 function move(moved, began) {
@@ -75,17 +89,6 @@ function missing(p, nodes) {
     return `it needs both of its replicas, and broker ${away[0].id} is ${how}. Use three replicas to survive a failure`
   }
   return p.replicas.length === 1 ? `its only replica is ${how}` : `${away.length} of its ${p.replicas.length} replicas are ${how}`
-}
-
-// acknowledged returns the append events of the batches whose response reached the client.
-const acknowledged = exchanges => exchanges.flatMap(x => x.acknowledged.filter(e => e.kind === 'append'))
-
-// lostOf returns the number of acknowledged records that the log does not contain. If its batches are unknown, only records past its
-// end count as lost.
-function lostOf(p, acked) {
-  const oldest = p.batches[0]?.base ?? p.leo
-  return acked.filter(e => e.offset >= oldest && !p.batches.some(b => b.base === e.offset && b.leader_epoch === e.leader_epoch))
-    .reduce((n, e) => n + e.last_offset - e.offset + 1, 0)
 }
 
 // back returns a sentence that the broker is back and whether it has caught up, or null if it is not back.

@@ -1,5 +1,6 @@
 // Counts the records of the partitions that are shown. A total that the logs and the events do not establish is null.
 import { stores } from './exchanges.js'
+import { recordsIn } from './losses.js'
 import { apiName, partitionName } from './words.js'
 
 const digestLength = 16, maxDigests = 128 // as in record.Batch.Digests
@@ -22,12 +23,33 @@ export function totalsOf(view) {
     const batches = withOlder(p, appended.get(p.name) ?? [])
     if (!view.isLed(p) || p.hw < 0 && batches.length === 0) c.unread++
     c.partial ||= (batches[0]?.base ?? p.leo) > p.start
-    for (const e of view.lost(p)) c.lost += e.last_offset - e.offset + 1
+    c.lost += recordsIn(view.lost(p))
     const writesOf = (q, b) => writes.get(`${p.topic}-${q.partition}/${b.base}`) ?? []
     for (const b of batches) if (!b.control) add(c, view, p, b, writesOf)
   }
   const known = view.store.live.live && !c.partial && !c.unread && !c.untold, missing = neverStored(view)
   return { ...c, acked: known ? c.acked + c.lost : null, sent: known && missing !== null ? c.stored - c.doubled + c.lost + missing : null }
+}
+
+// repeatsOf returns how many different records have copies in the partitions. times is how often each of them is stored, or null if
+// that differs among them.
+export function repeatsOf(partitions) {
+  const copies = partitions.flatMap(p => p.batches.flatMap(b => b.copies ?? []).map(c => ({ ...c, log: `${p.topic}-${c.of_partition}` })))
+  const frequencies = new Set()
+  let records = 0
+  for (const ofLog of Map.groupBy(copies, c => c.log).values()) {
+    const edges = ofLog.flatMap(c => [[c.of_offset, 1], [c.of_offset + c.count, -1]]).sort(([a], [b]) => a - b)
+    let from = 0, depth = 0 // the records from that offset to the next edge have depth copies each
+    for (const [offset, change] of edges) {
+      if (depth > 0 && offset > from) {
+        records += offset - from
+        frequencies.add(depth + 1)
+      }
+      from = offset
+      depth += change
+    }
+  }
+  return { records, times: frequencies.size === 1 ? [...frequencies][0] : null }
 }
 
 // add adds a batch to the totals c. writesOf returns the requests that stored a batch of a partition, or found it stored.

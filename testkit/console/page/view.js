@@ -5,6 +5,7 @@ import { byGroup } from './deliveries.js'
 import { isInternal, makerOf } from './demotopics.js'
 import { echoesOf } from './echoes.js'
 import { exchangesOf } from './exchanges.js'
+import { Losses } from './losses.js'
 import { Scope } from './scope.js'
 import { nameOf, notable, partitionName, range } from './words.js'
 
@@ -16,6 +17,7 @@ export class View {
   #story
   #leaders = new Map()
   #exchanges
+  #losses
   #users
   #deliveries
 
@@ -98,11 +100,20 @@ export class View {
         const came = appends.get(`${p.name}/${b.base}`)
         if (!came) continue
         const what = twin.count > 1 ? `${twin.count} records are` : `${twin.whole ? nameOf(b) : 'One record'} is`
-        const text = `${what} now stored twice in ${p.name}: at offset ${twin.of}, and again at ${twin.at}`
+        const often = this.#hasOtherCopy(p, b, other => appends.get(other)?.n > came.n) ? 'once more' : 'twice'
+        const text = `${what} now stored ${often} in ${p.name}: at offset ${twin.of}, and again at ${twin.at}`
         copies.set(came, [{ ...came, kind: 'copy', about: `batch ${p.name}/${b.base}`, text }])
       }
     }
     return copies
+  }
+
+  // hasOtherCopy reports whether another batch repeats a record that b repeats. It ignores those for whose name isLater is true.
+  #hasOtherCopy(p, b, isLater) {
+    const overlaps = c => b.copies.some(own =>
+      own.of_partition === c.of_partition && own.of_offset < c.of_offset + c.count && c.of_offset < own.of_offset + own.count)
+    return this.state.topics.find(t => t.name === p.topic).partitions
+      .some(q => q.batches.some(x => x !== b && x.copies?.some(overlaps) && !isLater(`${p.topic}-${q.partition}/${x.base}`)))
   }
 
   #inScope() { return this.#scope ??= new Scope(this) }
@@ -138,12 +149,7 @@ export class View {
   }
 
   // lost returns the events of a partition's batches that were acknowledged, but that its new leader does not have.
-  lost(p) {
-    const dropped = this.events.filter(e => e.kind === 'truncate' && partitionName(e) === p.name)
-    if (dropped.length === 0) return []
-    const gone = e => dropped.some(d => e.n < d.n && e.node === d.node && partitionName(e) === p.name && e.offset >= d.offset && e.offset <= d.last_offset)
-    return this.exchanges().flatMap(x => x.acknowledged).filter(gone)
-  }
+  lost(p) { return (this.#losses ??= new Losses(this.events, this.exchanges())).of(p) }
 
   // resent returns how often a batch was resent and recognized as a duplicate.
   resent(p, b) {

@@ -161,7 +161,7 @@ export function lane(view, p, width, stage = null) {
   const boxes = boxesOf(view, p, { scene, shared, ghosts: stage?.ghosts ?? ghostsOf(view, p) })
   if (!stage && boxes.length === 0 && p.leo <= 0) {
     const text = isEmpty(view, p) ? h('p', { class: 'soft' }, 'empty') : h('p', { class: 'note' }, view.isLed(p) ? blankOf(p) : notKnown)
-    return h('div', attributes, titleOf(p), text, sources(view, p))
+    return h('div', attributes, titleOf(view, p), text, sources(view, p))
   }
   const offsets = p.leo >= 0 ? `, last stable offset ${p.lso}, high watermark ${p.hw}, log end offset ${p.leo}` : ''
   const { drawing, omitted } = boxRow(boxes, {
@@ -173,7 +173,7 @@ export function lane(view, p, width, stage = null) {
     blank: blankOf(p),
     label: `${p.name}: ${plural(p.batches.length, 'batch', 'batches')}${offsets}`,
   })
-  const head = [stage ? stage.title : titleOf(p), omitted > 0 && omission(p, boxes.slice(0, omitted))]
+  const head = [stage ? stage.title : titleOf(view, p), omitted > 0 && omission(p, boxes.slice(0, omitted))]
   return h('div', attributes, head.some(Boolean) && h('div', { 'data-key': 'title' }, head), drawing, !stage && sources(view, p))
 }
 
@@ -201,10 +201,13 @@ function blankOf(p) {
   return p.leo > p.start ? 'its batches could not be read' : 'all records were deleted'
 }
 
-/** @param {Log} p */
-function titleOf(p) {
+/**
+ * @param {View} view
+ * @param {Log} p
+ */
+function titleOf(view, p) {
   const leader = h('span', { class: 'soft', title: `leader epoch ${p.leader_epoch}` }, `leader: broker ${p.leader}`)
-  return h('h3', {}, p.name, ' ', p.leader >= 0 ? leader : h('span', { class: 'bad' }, 'no leader'))
+  return h('h3', {}, p.name, ' ', view.isLed(p) ? leader : h('span', { class: 'bad' }, 'no leader'))
 }
 
 /**

@@ -1,5 +1,6 @@
 // The state machine of each transactional id: its state, the time until its timeout, and the partitions that still wait for a marker.
-import { h, s } from '../dom.js'
+import { h, s, widthOf } from '../dom.js'
+import { bold, textSize } from '../drawing.js'
 import { look } from '../producers.js'
 import { command, reach } from '../reach.js'
 import { errorName, isOfChecker, partitionName, plural } from '../words.js'
@@ -14,7 +15,7 @@ const nodes = {
   PrepareAbort: [2, 1], CompleteAbort: [3, 1],
 }
 const arrows = [['Empty', 'Ongoing'], ['Ongoing', 'PrepareCommit'], ['Ongoing', 'PrepareAbort'], ['PrepareCommit', 'CompleteCommit'], ['PrepareAbort', 'CompleteAbort']]
-const wide = 108, high = 24, step = 128, rowStep = 34
+const high = 24, rowStep = 34, padding = 10, gap = 20
 
 export function transactions(view) {
   const all = [...view.state.transactions]
@@ -43,17 +44,34 @@ function one(view, t) {
     refused && h('p', { class: 'bad reason' }, `✕ The broker rejected a request from ${refused.client || 'a client'}: ${errorName(refused.code)}. ${refused.reason ?? ''}`, fence?.reason && `. Cause: ${fence.reason}.`))
 }
 
+// columnsOf returns the left edge and the width of each column of the drawing. The names must fit in the user's font.
+function columnsOf() {
+  let left = 1
+  return [...Map.groupBy(Object.keys(nodes), name => nodes[name][0]).values()].map(names => {
+    const column = { left, wide: Math.ceil(Math.max(...names.map(name => widthOf(name, textSize, bold)))) + 2 * padding }
+    left += column.wide + gap
+    return column
+  })
+}
+
 function machine(t) {
-  const arrow = ([from, to]) => {
-    const [x1, y1] = nodes[from], [x2, y2] = nodes[to]
-    return s('path', { class: 'arrow', d: `M${x1 * step + wide} ${y1 * rowStep + high / 2 + 1}L${x2 * step - 3} ${y2 * rowStep + high / 2 + 1}`, 'marker-end': 'url(#head)' })
+  const columns = columnsOf()
+  const place = name => ({ ...columns[nodes[name][0]], top: nodes[name][1] * rowStep + 1 })
+  const arrow = names => {
+    const [from, to] = names.map(place)
+    const d = `M${from.left + from.wide} ${from.top + high / 2}L${to.left - 3} ${to.top + high / 2}`
+    return s('path', { class: 'arrow', d, 'marker-end': 'url(#head)' })
   }
-  const width = 3 * step + wide + 2, height = rowStep + high + 2
+  const pill = name => {
+    const { left, top, wide } = place(name)
+    return s('g', { class: name === t.state ? 'state now' : 'state', transform: `translate(${left} ${top})` },
+      s('rect', { width: wide, height: high, rx: high / 2 }),
+      s('text', { x: wide / 2, y: 16 }, name))
+  }
+  const width = columns.at(-1).left + columns.at(-1).wide + 1, height = rowStep + high + 2
   return s('svg', { class: 'machine', viewBox: `0 0 ${width} ${height}`, width, height, role: 'img', 'aria-label': `${t.id} is in state ${t.state}` },
     arrows.map(arrow),
-    Object.entries(nodes).map(([name, [x, y]]) => s('g', { class: name === t.state ? 'state now' : 'state', transform: `translate(${x * step + 1} ${y * rowStep + 1})` },
-      s('rect', { width: wide - 2, height: high, rx: 12 }),
-      s('text', { x: wide / 2, y: 16 }, name))),
+    Object.keys(nodes).map(pill),
     !(t.state in nodes) && s('text', { class: 'soft', x: 0, y: height - 4 }, t.state))
 }
 
