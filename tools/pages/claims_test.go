@@ -28,7 +28,7 @@ var claims = map[string]claim{
 	},
 	`The same key, so the same partition`: func(w *world, _ []string) bool { return len(w.keyPlaces()[w.last().key]) > 1 },
 	`This key belongs to the same partition`: func(w *world, _ []string) bool {
-		return len(w.keyPlaces()[w.last().key]) == 1 && len(w.keyPlaces()) > 1 && partitionsWithKeys(w) == 1
+		return len(w.keyPlaces()[w.last().key]) == 1 && len(w.keyPlaces()) > 1 && !changesPartition(w)
 	},
 
 	`The group is empty`:           func(w *world, _ []string) bool { return len(w.group().Members) == 0 },
@@ -141,8 +141,16 @@ func hasRepeatedKey(w *world) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(w.keyPlaces())), func(places []int) bool { return len(places) > 1 })
 }
 
-func partitionsWithKeys(w *world) int {
-	return len(slices.Compact(slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(w.keyPlaces()))...)))))
+// changesPartition reports whether the last record has a key, and went to another partition than the first key that was repeated.
+func changesPartition(w *world) bool {
+	seen := map[string]bool{}
+	for _, a := range w.attempts() {
+		if a.key != "" && seen[a.key] {
+			return w.last().key != "" && final(w.last().stored).Partition != final(a.stored).Partition
+		}
+		seen[a.key] = true
+	}
+	return false
 }
 
 // says reports whether the green sentence has a text. It is true if a hint or a later step's sentence has replaced that of the step.
@@ -164,7 +172,7 @@ func leavesOpen(w *world) bool { return len(w.open()) > 0 && w.last().transactio
 
 // ticks has, for each step of each lesson, what must be true when it turns green.
 var ticks = map[string][]func(w *world) bool{
-	"partitions": {hasRepeatedKey, func(w *world) bool { return partitionsWithKeys(w) > 1 }},
+	"partitions": {hasRepeatedKey, changesPartition},
 	"groups": {
 		func(w *world) bool { return len(w.group().Members) == 1 },
 		func(w *world) bool { return len(w.group().Members) > 1 },

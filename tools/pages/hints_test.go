@@ -244,6 +244,8 @@ func (r *courseRun) wander() {
 
 // mistakes has ways through lessons that have misled learners. A hint must then have the given text, or there must be none.
 var mistakes = []struct{ lesson, moves, hint string }{
+	{"partitions", "Type `Anna` *Send* Type `anna` *Send* *Send* *Send*", "The same key"},
+	{"partitions", "Type `anna` *Send* Type `tom` *Send* *Send* *Send*", "Type `anna`"},
 	{"duplicates", "*Lose its response* *Send* *Idempotent* off *Send*", "is used up"},
 	{"duplicates", "*Idempotent* off *Send it twice* *Send*", "The response arrived"},
 	{"acks", "*Idempotent* off acks *0* *Lose it* *Send* acks *1* *Lose it* *Send*", ""},

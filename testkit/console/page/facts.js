@@ -35,7 +35,7 @@ import { partitionName } from './words.js'
  * @property {{ key: ?string, partition: number, idempotent: boolean } & Record<'acks'|'transaction'|'isolation'|'from', string>} form
  * @property {Partition[]} partitions
  * @property {(Event & { key: ?string })[]} stored
- * @property {() => { count: number, places: string[] }[]} keys
+ * @property {Event} [repeated] the first of stored whose key an earlier record has
  * @property {Sent[]} sent the newest ones, oldest first
  * @property {?Sent} last the send that the user has started last, if it has ended and no Commit or Abort has followed
  * @property {string[]} armed the faults that wait for a produce request, in their order
@@ -75,7 +75,7 @@ export function factsOf(view, page) {
     shares: sharesOf(view), idle: idleOf(view, page.consumers),
     consumed: partitions.filter(p => committedIn(view, p) > 0),
     lag: partitions[0].hw - committedIn(view, partitions[0]),
-    keys: () => keysOf(stored),
+    repeated: stored.find((r, i) => r.key && stored.findIndex(earlier => earlier.key === r.key) < i),
     reads: batch => Boolean(reader?.records.some(r => r.partition === batch.partition && r.offset === batch.base)),
   }
 }
@@ -185,12 +185,6 @@ export function fateOf(view, record) {
 
 // keyOf returns the key of the first record of an appended batch: '' if it has no key, and null if it is not known yet.
 const keyOf = (partitions, e) => partitions.find(p => p.partition === e.partition)?.batches.find(b => b.base === e.offset)?.records?.[0].key ?? null
-
-// keysOf returns, for each key, the number of records and the partitions that they went to.
-const keysOf = stored => [...Map.groupBy(stored.filter(e => e.key), e => e.key).values()].map(all => ({
-  count: all.reduce((n, e) => n + e.last_offset - e.offset + 1, 0),
-  places: [...new Set(all.map(partitionName))],
-}))
 
 // openOf returns the partitions that have an open transaction.
 const openOf = partitions => partitions.flatMap(p => {

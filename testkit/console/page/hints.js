@@ -37,7 +37,7 @@ const noKey = 'Your last record has no key, so the producer could choose any par
 /** @type {Hint} */
 export function sameKey(f) {
   const keys = f.stored.map(r => r.key)
-  const verdict = keys.at(-1) === '' ? noKey : f.keys().length > 1 && 'Each of your keys has only one record.'
+  const verdict = keys.at(-1) === '' ? noKey : new Set(keys.filter(Boolean)).size > 1 && 'Each of your keys has only one record.'
   return advise(verdict, typeKey(f, 'anna'), keys.includes('anna') ? press('Send') : 'press *Send* twice')
 }
 
@@ -45,11 +45,11 @@ export function sameKey(f) {
 export function otherKey(f) {
   const keys = f.stored.map(r => r.key)
   const key = keys.at(-1)
-  const firstRepeat = keys.findIndex((one, i) => one && keys.indexOf(one) < i)
-  if (key === null || firstRepeat === keys.length - 1) return false
+  if (key === null || f.stored.at(-1) === f.repeated) return false
   const shared = 'This key belongs to the same partition, because many keys share one.'
   const verdict = key === '' ? noKey : keys.indexOf(key) < keys.length - 1 ? 'The same key, so the same partition.' : shared
-  return advise(verdict, typeKey(f, keys.includes('tom') ? 'anna' : 'tom'), press('Send')) // these two have different partitions
+  const tomStays = f.stored.some(r => r.key === 'tom' && r.partition === f.repeated?.partition)
+  return advise(verdict, typeKey(f, tomStays ? 'anna' : 'tom'), press('Send')) // these two have different partitions
 }
 
 /**

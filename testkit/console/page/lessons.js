@@ -11,12 +11,12 @@ export const lessons = [{
   text: 'A topic holds records. It is split into partitions, and each partition is a log: a new record always goes to its end. The position of a record in its partition is its offset: 0, 1, 2, and so on.',
   steps: [{
     do: 'Type `anna` into the field *Key*, and press *Send* twice.',
-    done: f => f.keys().some(k => k.count > 1),
-    then: f => `Both records went to ${f.keys().find(k => k.count > 1).places[0]}, one after the other.`,
+    done: f => Boolean(f.repeated),
+    then: f => `Both records went to ${partitionName(f.repeated)}, one after the other.`,
     hint: hints.sameKey,
   }, {
     do: 'Now send a record with the key `tom`.',
-    done: f => new Set(f.keys().flatMap(k => k.places)).size > 1,
+    done: f => f.stored.some(r => r.key && r.n > f.repeated?.n && r.partition !== f.repeated.partition),
     then: () => 'It went to another partition, which counts its own offsets.',
     hint: hints.otherKey,
   }],
@@ -57,7 +57,7 @@ export const lessons = [{
   steps: [{
     do: 'Switch *Idempotent* off and choose acks *0*. Click *Lose it*, and press *Send*.',
     done: f => f.sent.some(s => s.acks === '0' && s.lost),
-    then: () => 'The request was lost on its way. The producer reports no error, but the log has no record. ' +
+    then: () => 'The request was lost on its way. The producer reports no error, but the record is not in the log. ' +
       'Sending without retries is *at most once*.',
     hint: hints.loseUnnoticed,
   }, {

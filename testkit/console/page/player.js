@@ -146,7 +146,14 @@ const onRun = action => (/** @type {string} */ arg, /** @type {Page} */ page) =>
 
 /** @type {Record<string, (arg: string, page: Page, store: Store) => unknown>} the handlers of clicks on data-do="name" */
 export const actions = {
-  demo: begin,
+  // demo runs a demo. That of a lesson gets an entry in the history with the same address, so that Back returns to the lesson as it was.
+  demo(name, page, store) {
+    if (linked(location).lesson && !page.running) {
+      if (!history.state?.fromLesson) history.pushState({ fromLesson: true }, '')
+      addEventListener('popstate', () => followAddress(page, store), { once: true })
+    }
+    return begin(name, page, store)
+  },
   // watch runs a demo from the start, to which Close and the browser's Back return.
   watch(name, page, store) {
     history.pushState({ fromStart: true }, '', `#demo=${name}`)
@@ -169,7 +176,7 @@ export const actions = {
   },
   leave(_, page, store) {
     close(page, store)
-    if (history.state?.fromStart) return history.back()
+    if (history.state?.fromStart || history.state?.fromLesson) return history.back()
     remember('demo', '')
     if (showsStart()) remember('view', 'logs') // the demo was all that the address selected
   },

@@ -22,7 +22,7 @@ const pages = [...lessons, ending]
 
 const longestName = 18 // characters of a record on an arrow
 
-const progress = kept()
+const finished = new Set() // the lessons that this page has seen done; the browser may forbid storage
 // current has the open lesson, its topic once that exists, its number of completed steps, and the feedback for the last one, with
 // the changes until then. after is the number of the last event before the lesson.
 let current = null
@@ -86,7 +86,10 @@ function focused() {
   return Boolean(name)
 }
 
-const next = () => lessons.find(l => !progress.done.includes(l.id)) ?? lessons[0]
+// doneLessons returns the ids of the lessons that are done, in this tab or in another one.
+const doneLessons = () => [...new Set([...kept().done, ...finished])]
+
+const next = () => lessons.find(l => !doneLessons().includes(l.id)) ?? lessons[0]
 
 // arrange sets the classes and attributes of body that select the panels of a lesson.
 export function arrange(body, page, store) {
@@ -137,8 +140,9 @@ export function draw(view, page) {
     h('h2', { tabindex: -1 }, page.only ? lesson.name : `${number}. ${lesson.name}`),
     h('p', { class: 'text' }, marked(lesson.text)),
     lacks ? h('div', { class: 'lacks' }, lacks) : [
-      h('ol', { class: 'todo' }, lesson.steps.map((s, i) => step(s, i))),
-      h('div', { class: 'feedback', role: 'status' }, feedback(lesson, hint, done)),
+      h('div', { class: 'task' },
+        h('ol', { class: 'todo' }, lesson.steps.map((s, i) => step(s, i))),
+        h('div', { class: 'feedback', role: 'status' }, feedback(lesson, hint, done))),
       done && lesson.limits && h('details', { class: 'limits' }, h('summary', {}, 'Versions and limits'), marked(lesson.limits)),
     ],
     h('div', { class: 'onward' }, onward(lesson, page, done)))
@@ -189,9 +193,9 @@ function advance(facts, store) {
 const changesIn = facts => facts.stored.length + facts.deliveries.length + facts.crashes.length
 
 function note(lesson) {
-  if (progress.done.includes(lesson.id)) return
-  progress.done.push(lesson.id)
-  keep(progress)
+  if (finished.has(lesson.id)) return
+  finished.add(lesson.id)
+  keep({ done: doneLessons() })
 }
 
 function step(s, i) {
@@ -225,14 +229,14 @@ function onward(lesson, page, done) {
 }
 
 const contents = lesson => h('nav', { 'aria-label': 'Lessons' }, h('ol', {}, pages.map((l, i) => {
-  const done = progress.done.includes(l.id)
+  const done = doneLessons().includes(l.id)
   return h('li', {}, h('a', { href: `#lesson=${l.id}`, title: l.name, class: done && 'done', 'aria-current': l === lesson && 'page', 'aria-label': `${i + 1}. ${l.name}${done ? ' (done)' : ''}` },
     done ? '✓' : l === ending ? '★' : i + 1))
 })))
 
 // invitation returns what the course is or how far the user has come, and the link to start or continue it.
 export function invitation() {
-  const done = progress.done.length, continues = done > 0 && done < lessons.length
+  const done = doneLessons().length, continues = done > 0 && done < lessons.length
   return [
     h('p', {}, done > 0 ? `You have done ${done} of ${plural(lessons.length, 'lesson')}.`
       : `Learn how records are lost and duplicated, and what prevents it. The ${lessons.length} lessons take about 30 minutes.`),

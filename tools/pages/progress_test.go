@@ -1,0 +1,82 @@
+package pages
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// learn waits until a tab shows the topic of a lesson.
+func learn(t *testing.T, tb *tab, lesson string) learner {
+	t.Helper()
+	tb.until(t, patience, "the lesson's log", fmt.Sprintf(`document.querySelector('#lanes [data-partition^="lesson-%s"]')`, lesson))
+	return learner{t, tb}
+}
+
+// Each of two tabs keeps the tick that the other has earned since it was opened.
+func TestTwoTabsKeepEachOthersTicks(t *testing.T) {
+	t.Parallel()
+	b, browser := dev(t, "--faults"), browse(t)
+	l := learn(t, open(t, browser, b.HTTP+"/#lesson=idempotence", looks[2]), "idempotence")
+	other := learn(t, open(t, browser, b.HTTP+"/#lesson=duplicates", looks[2]), "duplicates")
+	other.choose("send-idempotent", false)
+	other.lose("Lose its response")
+	other.press("Send")
+	other.steps(1)
+	l.lose("Lose its response")
+	l.press("Send")
+	l.steps(1)
+	l.do(t, chromedp.Reload())
+	l.until(t, patience, "the list of lessons", `document.querySelector('.lesson nav')`)
+	const ticked = `[...document.querySelectorAll('.lesson nav .done')].map(a => a.hash).join()`
+	if got := eval[string](t, l.tab, ticked); got != "#lesson=duplicates,#lesson=idempotence" {
+		t.Errorf("the ticks are %q", got)
+	}
+}
+
+// The browser's Back and the button Close both lead from a lesson's demo to that lesson, with its steps. Back then leaves the lesson.
+func TestBackFromSlowMotionKeepsTheLesson(t *testing.T) {
+	t.Parallel()
+	l := learn(t, open(t, browse(t), dev(t, "--faults").HTTP+"/#lesson=duplicates", looks[2]), "duplicates")
+	l.hit(t, `//a[.="Skip"]`)
+	learn(t, l.tab, "idempotence")
+	l.lose("Lose its response")
+	l.press("Send")
+	l.steps(1)
+	const lessonAndSteps = `document.querySelector('.lesson').dataset.lesson + ' ' + document.querySelectorAll('.todo .done').length`
+	for _, leave := range []string{`history.back()`, `document.querySelector('[data-do=leave]').click()`} {
+		l.press("See it in slow motion")
+		l.untilText(t, "#stage .headline p", "idempotence")
+		await[bool](t, l.tab, `new Promise(done => { addEventListener('popstate', () => done(true)); `+leave+` })`)
+		l.until(t, lessonTime, "a lesson", `document.querySelector('.taught .lesson').checkVisibility()`)
+		if got := eval[string](t, l.tab, lessonAndSteps); got != "idempotence 1" {
+			t.Fatalf("after %s, the lesson and its ticks are %q", leave, got)
+		}
+	}
+	eval[any](t, l.tab, `history.back(), 0`)
+	l.until(t, lessonTime, "the previous lesson", `document.querySelector('[data-lesson=duplicates]')`)
+}
+
+// The links to the lessons are in one row. On a phone, the present step is in sight with each button of the lesson about brokers.
+func TestTheLessonStaysInSight(t *testing.T) {
+	t.Parallel()
+	l := learn(t, open(t, browse(t), dev(t, "--faults", "--brokers", "3").HTTP+"/#lesson=failures", look{1280, false}), "failures")
+	const rows = `new Set([...document.querySelectorAll('.lesson nav a')].map(a => a.getBoundingClientRect().top)).size`
+	const apart = `[...document.querySelectorAll('#cluster .breaks button, [data-do=send]')].filter(button => {
+		const isSeen = (e, box = e.getBoundingClientRect()) =>
+			e.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2))
+		button.scrollIntoView({ block: 'nearest' })
+		return !isSeen(button) || !isSeen(document.querySelector('.todo .now'))
+	}).map(button => button.textContent).join()`
+	for _, size := range [][2]int64{{1280, 720}, {390, 664}} {
+		l.do(t, chromedp.EmulateViewport(size[0], size[1]))
+		if got := eval[int](t, l.tab, rows); got != 1 {
+			t.Errorf("%v: the links to the lessons are in %d rows", size, got)
+		}
+		if got := eval[string](t, l.tab, apart); got != "" {
+			t.Errorf("%v: the step is not in sight with the buttons %s", size, got)
+		}
+	}
+	l.judge(t)
+}
