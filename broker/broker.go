@@ -336,8 +336,9 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 	return b.topics.awaitOffset(ctx, b.image().Offset)
 }
 
-// Close stops the broker. It stops accepting connections, ends waiting requests, and lets requests in progress finish
-// until ctx is done. Further calls do nothing.
+// Close stops the broker. In a cluster, it first transfers its leaderships, and refers connected
+// clients to the new leaders for up to 500 ms. It then stops accepting connections, ends waiting
+// requests, and lets requests in progress finish until ctx is done. Further calls do nothing.
 func (b *Broker) Close(ctx context.Context) error {
 	b.life.closing.Lock()
 	defer b.life.closing.Unlock()
@@ -351,6 +352,7 @@ func (b *Broker) Close(ctx context.Context) error {
 	}
 	b.handOver(ctx)
 	if b.server != nil {
+		b.linger(ctx)
 		all = append(all, b.server.Stop(ctx, b.stopBackgroundWork))
 	}
 	b.stopBackgroundWork()

@@ -50,6 +50,7 @@ package broker
 //	forget_topics.go        drops the ids of deleted topics from the metadata
 //	leader.go               checks that this replica is the leader; leader_hint.go names the leader to clients
 //	leaders.go              queries other nodes for leaders, and transfers leaderships
+//	linger.go               refers clients to the new leaders before a stop
 //	remote_partitions.go    looks up the state of partitions without a local replica
 //	controller.go           carries out reassignments and balances leaders
 //	unclean.go              elects a leader when a majority is permanently lost

@@ -69,7 +69,9 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	case <-ctx.Done():
 		return nil, fmt.Errorf("node %d is starting: %w", b.nodeID(), ctx.Err())
 	case <-b.life.closed:
-		return nil, fmt.Errorf("node %d is closing", b.nodeID())
+		if !b.life.following.Load() { // a broker that has started responds until its node closes
+			return nil, fmt.Errorf("node %d is closing", b.nodeID())
+		}
 	}
 	if len(body) == 0 {
 		return nil, errors.New("an empty request")

@@ -87,6 +87,16 @@ func (n *Node) Hears(node int32) bool {
 	return node == n.cfg.NodeID || n.detector.alive(node)
 }
 
+// IsStopping reports whether another node has announced that it is about to stop.
+func (n *Node) IsStopping(node int32) bool {
+	p := n.detector.peer(node)
+	if p == nil {
+		return false
+	}
+	stays, reported := p.Reaches(node)
+	return reported && !stays
+}
+
 // Fenced reports whether another replica may have replaced this leader, because fewer than a majority of the voters are
 // known to still follow it. It is computed on each call, not by a timer, so a process that was paused notices before it
 // responds to a client.

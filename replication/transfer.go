@@ -31,6 +31,9 @@ const (
 // log, and sends it TimeoutNow. Raft's own transfer is not used, because it rejects some proposals and accepts later
 // ones of the same term, although those were checked against the rejected ones.
 func (p *Partition) Transfer(ctx context.Context, to int32) error {
+	if p.node.IsStopping(to) { // its own handover may be over
+		return fmt.Errorf("transfer of %v to node %d: it is stopping: %w", p.id, to, kerr.PreferredLeaderNotAvailable)
+	}
 	lead, err := p.proposer.acquireToken(ctx)
 	if err != nil {
 		return err
