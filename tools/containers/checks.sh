@@ -29,6 +29,22 @@ ok "the health check passes" docker exec "$name-1" oncelog health
 ok "nc -z succeeds for an open port" docker exec "$name-1" sh -c 'nc -z localhost 9092 && nc -zvw1 localhost 9092 && nc localhost 9092 -w 1 -z'
 ok "nc -z fails for a closed port, and with an unknown option" docker exec "$name-1" sh -c '! nc -z localhost 9 && ! nc -zu localhost 9092'
 ok "nc without -z exchanges data" docker exec "$name-1" sh -c 'printf "GET /readyz HTTP/1.0\r\n\r\n" | nc localhost 10092 | grep ^HTTP/'
+# shellcheck disable=SC2016 # the container's shell expands these
+wget_times_out() { # OPTION...: wget gets a response, and gives up on a silent server after a second
+  timeout 10 docker exec "$name-1" bash -ec 'test "$(wget "$@" -O- http://localhost:10092/readyz)" = ok
+    began=${EPOCHREALTIME/./}
+    wget "$@" -O- http://localhost:8099/ && exit 1
+    test $? = 1
+    test $((${EPOCHREALTIME/./} - began)) -ge 1000000' wget "$@"
+}
+docker exec -d "$name-1" nc -ll -p 8099 -e sleep 30
+for option in "-T 1" -T1 -qT1 "-qT 1" --timeout=1 "--timeout 1"; do
+  # shellcheck disable=SC2086 # one or two words
+  ok "wget $option succeeds, and fails if the server is silent" wget_times_out $option
+done
+ok "wget takes the value of another option for no timeout" docker exec "$name-1" wget -qU -Test --spider http://localhost:10092/readyz
+ok "wget fails for a closed port, and with a timeout that is no number" docker exec "$name-1" \
+  sh -c '! wget -T 1 http://localhost:9/ && ! wget -T soon --spider http://localhost:10092/readyz'
 ok "a script with /usr/bin/env runs from /opt/kafka, as that of Testcontainers for Rust does" docker exec "$name-1" \
   sh -ec 'echo "#!/usr/bin/env bash" >/opt/kafka/start.sh; chmod +x /opt/kafka/start.sh; /opt/kafka/start.sh'
 hinted() { # HINT COMMAND: the command fails with 127, and the container's log has the hint
