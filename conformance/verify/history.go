@@ -93,6 +93,13 @@ const (
 	ProtocolChange = "protocol-change" // a group member rejoined with the other protocol
 )
 
+// The processes of the tailing readers, and the Request of their Watermark events.
+const (
+	readerAll       = "reader-all"
+	readerCommitted = "reader-committed"
+	fetchRequest    = "Fetch"
+)
+
 // The acknowledgement types, by Kafka's names.
 const (
 	accept  = "accept"  // the record is processed
@@ -137,7 +144,7 @@ type Event struct {
 	Start         int64         `json:"start,omitempty"`        // log start offset
 	Within        time.Duration `json:"within,omitempty"`       // a time limit; for a Take, how long the share group locks the record
 	Each          time.Duration `json:"each,omitempty"`
-	Request       string        `json:"request,omitempty"` // for a late copy: the API name; Since is when the original was sent
+	Request       string        `json:"request,omitempty"` // the API of a Watermark, or of a late copy, whose original was sent at Since
 	Error         string        `json:"error,omitempty"`
 
 	Floors *Floors `json:"minimums,omitempty"`

@@ -159,8 +159,8 @@ func Start(ctx context.Context, r *Recorder, o Options) (*Load, error) {
 	}
 	followers, pipes, members, writers := start(&l.followers), start(&l.pipes), start(&l.members), start(&l.writers)
 	l.followers.run(followers, l.watch)
-	l.followers.run(followers, func(ctx context.Context) error { return l.follow(ctx, "reader-committed", kgo.ReadCommitted()) })
-	l.followers.run(followers, func(ctx context.Context) error { return l.follow(ctx, "reader-all", kgo.ReadUncommitted()) })
+	l.followers.run(followers, func(ctx context.Context) error { return l.follow(ctx, readerCommitted, kgo.ReadCommitted()) })
+	l.followers.run(followers, func(ctx context.Context) error { return l.follow(ctx, readerAll, kgo.ReadUncommitted()) })
 	under := map[*workGroup]context.Context{&l.pipes: pipes, &l.members: members, &l.writers: writers}
 	for _, p := range l.processes() {
 		if l.runs(p) {

@@ -153,7 +153,7 @@ func (l *Load) follow(ctx context.Context, process string, isolation kgo.Isolati
 				return
 			}
 			if len(l.options.Racks) == 0 { // the watermarks of a follower may be below those that the leader has reported
-				l.recorder.Add(Event{Kind: Watermark, Process: process, Topic: p.Topic, Partition: p.Partition,
+				l.recorder.Add(Event{Kind: Watermark, Process: process, Request: fetchRequest, Topic: p.Topic, Partition: p.Partition,
 					HighWatermark: p.HighWatermark, LastStable: p.LastStableOffset, Start: max(p.LogStartOffset, 0)})
 			}
 			for _, r := range p.Records {

@@ -162,3 +162,44 @@ func TestAHistoryWithoutItsLogs(t *testing.T) {
 		wantOnly(t, judgeSaved(t, oneRestart, seen, down), name)
 	}
 }
+
+func TestWatermarksAfterACrash(t *testing.T) {
+	mark := func(process, request string, since int, offset int64) History {
+		return History{{Kind: Watermark, Process: process, Request: request, Since: since, Topic: "t", HighWatermark: offset, LastStable: offset}}
+	}
+	fetched := func(offset int64) History { return mark("c", "Fetch", 0, offset) }
+	unnamed := func(process string, offset int64) History { return mark(process, "", 0, offset) }
+	begins, ends := oneRestart[:2], oneRestart[2:]
+	for name, c := range map[string]struct {
+		parts []History
+		fails bool
+	}{
+		"Fetch":                           {[]History{fetched(108), oneRestart, fetched(70)}, false},
+		"Fetch before the clients go on":  {[]History{fetched(108), begins, fetched(70), ends}, false},
+		"the higher one is recorded late": {[]History{begins, fetched(108), ends, fetched(70)}, false},
+		"Fetch after ListOffsets":         {[]History{mark("w", "", 1, 108), oneRestart, mark("c", "Fetch", 5, 70)}, false},
+		"a reader without the request":    {[]History{unnamed("reader-all", 108), begins, unnamed("reader-all", 70), ends}, false},
+		"the other reader":                {[]History{unnamed("reader-committed", 108), oneRestart, unnamed("reader-committed", 70)}, false},
+		"ListOffsets":                     {[]History{mark("w", "", 1, 108), oneRestart, mark("w", "", 5, 70)}, true},
+		"ListOffsets after Fetch":         {[]History{fetched(108), oneRestart, fetched(70), mark("w", "", 6, 70)}, true},
+		"one process sends both requests": {[]History{unnamed("c", 108), oneRestart, fetched(70), unnamed("c", 70)}, true},
+		"another process without request": {[]History{unnamed("c", 108), oneRestart, unnamed("c", 70)}, true},
+		"no restart":                      {[]History{fetched(108), fetched(70)}, true},
+		"before the crash":                {[]History{fetched(108), fetched(70), oneRestart}, true},
+		"after the clients have gone on":  {[]History{oneRestart, fetched(108), fetched(70)}, true},
+		"a second fall":                   {[]History{fetched(108), oneRestart, fetched(70), fetched(69)}, true},
+		"a kill of verify chaos":          {[]History{fetched(108), {{Kind: Kill}}, fetched(70)}, true},
+		"a restart that killed nothing":   {[]History{oneRestart, fetched(108), {{Kind: Restart}, {Kind: Resumed}}, fetched(70)}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := judgeSaved(t, c.parts...)
+			var names []string
+			for _, a := range v.Anomalies {
+				names = append(names, a.Name)
+			}
+			if c.fails && !slices.Equal(names, []string{"hw-regress", "lso-regress"}) || !c.fails && v.Outcome() != Passed {
+				t.Errorf("%s with %v and %q", v.Outcome(), v.Anomalies, v.Missed)
+			}
+		})
+	}
+}
