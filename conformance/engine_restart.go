@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/sleep"
 )
@@ -136,14 +139,13 @@ func (s *suite) awaitReturn(ctx context.Context) error {
 			return fmt.Errorf("it did not return after the crash: %w", err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
+	end := time.Now().Add(startTimeout) // as a deadline, it would replace the cause of the last failure
 	for {
 		err := s.reconnect(ctx, brokers)
 		if err == nil {
 			return nil
 		}
-		if !sleep.For(ctx, probeInterval) {
+		if time.Now().After(end) || !sleep.For(ctx, probeInterval) {
 			s.target.markDead()
 			return fmt.Errorf("it did not return within %v after the crash (%w)%s", startTimeout, err, advice)
 		}
@@ -219,6 +221,52 @@ func (r *Restarter) AwaitReturn(ctx context.Context) error {
 // Respond reports whether all brokers respond now.
 func (r *Restarter) Respond(ctx context.Context) bool {
 	return r.suite.reconnect(ctx, len(r.suite.cluster.Load().brokers)) == nil
+}
+
+// AwaitTopics waits until each of the topics is listed by some broker, but not beyond end. It returns
+// those that no broker lists at that time or later, and none unless all brokers then respond.
+func (r *Restarter) AwaitTopics(ctx context.Context, topics []string, end time.Time) (lost []string) {
+	for {
+		isLast := !time.Now().Before(end)
+		unlisted, allRespond := r.unlisted(ctx, topics)
+		switch {
+		case isLast && allRespond:
+			return unlisted
+		case isLast, len(unlisted) == 0, !sleep.For(ctx, time.Second):
+			return nil
+		}
+	}
+}
+
+// unlisted returns those of the topics that no broker lists, and reports whether all have responded.
+func (r *Restarter) unlisted(ctx context.Context, topics []string) (rest []string, allRespond bool) {
+	rest, allRespond = slices.Clone(topics), true
+	for _, addr := range r.suite.cluster.Load().seeds() {
+		listed, err := r.topicsAt(ctx, addr)
+		allRespond = allRespond && err == nil
+		for _, one := range listed {
+			rest = slices.DeleteFunc(rest, func(name string) bool { return name == text(one.Topic) })
+		}
+	}
+	return rest, allRespond
+}
+
+// topicsAt returns all topics of one broker. It names none, because Metadata might create them.
+func (r *Restarter) topicsAt(ctx context.Context, addr string) ([]kmsg.MetadataResponseTopic, error) {
+	ctx, cancel := context.WithTimeout(ctx, aliveTimeout)
+	defer cancel()
+	c, err := r.suite.config.identity().dial(ctx, nil, addr)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	req := kmsg.NewPtrMetadataRequest()
+	req.Version = r.suite.cluster.Load().newest(req, -1)
+	resp, err := c.metadata(req)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Topics, nil
 }
 
 // Stop ends the processes of Config.Start.

@@ -148,32 +148,33 @@ func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) 
 	tg.alive = alive
 	tg.ended = ended
 	tg.starts++
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
 	c, err := awaitTarget(ctx, config, ended)
 	return c, tg.output.AddTo(err)
 }
 
-// awaitTarget polls until the broker under test responds or ctx is done, and returns a snapshot of its cluster. ended
+// awaitTarget polls until the broker under test responds, for about startTimeout, and returns a snapshot of its cluster. ended
 // is closed when the start command exits; polling continues, because the command may have left a server running.
 func awaitTarget(ctx context.Context, config Config, ended <-chan struct{}) (*cluster, error) {
-	ticker := time.NewTicker(50 * time.Millisecond)
-	defer ticker.Stop()
+	end := time.Now().Add(startTimeout) // as a deadline, it would replace the cause of the last failure
 	for {
-		c, err := openCluster(ctx, config)
+		probeCtx, cancel := context.WithTimeout(ctx, aliveTimeout)
+		c, err := openCluster(probeCtx, config)
+		cancel()
 		if err == nil || errors.Is(err, ErrRemote) {
 			return c, err
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			select {
-			case <-ended:
-				err = errors.Join(errors.New("its command has ended"), err)
-			default:
-			}
-			return nil, fmt.Errorf("the target was started but does not respond: %w", errors.Join(context.Cause(ctx), err))
+		if time.Now().Before(end) && sleep.For(ctx, probeInterval) {
+			continue
 		}
+		select {
+		case <-ended:
+			err = fmt.Errorf("its command has ended: %w", err)
+		default:
+		}
+		if ctx.Err() != nil {
+			err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		}
+		return nil, fmt.Errorf("the target was started but does not respond: %w", err)
 	}
 }
 

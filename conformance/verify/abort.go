@@ -2,8 +2,8 @@ package verify
 
 import "errors"
 
-// Abort kills the clients, and records that the final logs were not read. It replaces Finish if a broker is down,
-// because Finish would wait minutes for it.
+// Abort kills the clients, and records that the final logs were not read. It replaces Finish if a broker is down
+// or a topic is lost, because Finish would wait minutes for it.
 func (l *Load) Abort() error {
 	groups := []*workGroup{&l.writers, &l.pipes, &l.members, &l.followers}
 	for _, g := range groups {

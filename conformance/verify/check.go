@@ -153,7 +153,7 @@ var checks = []func(*index){
 	isolation, transactions, markers, doubled, zombies, zombieEpochs,
 	watermarks, hanging, progress,
 	positions, owners, taken, shares, registers, pipelines, balances, polls, circularReads,
-	unobserved, restartsJudged,
+	unobserved, lostTopics, restartsJudged,
 }
 
 func (x *index) check() []Anomaly {

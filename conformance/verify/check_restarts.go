@@ -88,6 +88,16 @@ func (x *index) unaffectedCrashes() map[string]int {
 	return unaffected
 }
 
+// LostTopic is the Name of the anomaly for a topic that the brokers no longer have after a restart.
+const LostTopic = "lost-topic"
+
+// lostTopics reports LostTopic for each TopicLost event.
+func lostTopics(x *index) {
+	for i, e := range x.history.each(TopicLost) {
+		x.report(i, LostTopic, "no broker has the topic %s any longer, although records in it were acknowledged", e.Topic)
+	}
+}
+
 // restartsJudged reports NotJudged if a restart failed, if the clients did not go on after one, or if no restart made a
 // broker close a connection.
 func restartsJudged(x *index) {
@@ -97,7 +107,8 @@ func restartsJudged(x *index) {
 		x.report(i, NotJudged, "%s: %s", what, e.Error)
 		failed = true
 	}
-	if failed || len(x.restarts) == 0 {
+	lost := slices.ContainsFunc(x.history, func(e Event) bool { return e.Kind == TopicLost }) && !x.tolerated[LostTopic]
+	if failed || lost || len(x.restarts) == 0 { // a lost topic decides it
 		return
 	}
 	last := x.restarts[len(x.restarts)-1]
@@ -125,7 +136,7 @@ func (x *index) restartResults() (closed, resumed int) {
 // they worked. The other checks would take each record for lost.
 var checksWithoutLogs = []func(*index){
 	contradictions, reads, losses, sequences, producerIDs, isolation, zombies, zombieEpochs, watermarks, positions, owners,
-	restartsJudged, unread,
+	lostTopics, restartsJudged, unread,
 }
 
 // contradictions compares the acknowledgements and reads with each other. It reports lost-write or vanished for a record

@@ -157,7 +157,9 @@ func (l *Load) Remove(ctx context.Context) error {
 	deleted, err := admin.DeleteTopics(ctx, topics...)
 	errs = append(errs, err)
 	for _, topic := range deleted {
-		errs = append(errs, topic.Err)
+		if !errors.Is(topic.Err, kerr.UnknownTopicOrPartition) { // a restart can lose a topic
+			errs = append(errs, topic.Err)
+		}
 	}
 	var refused error
 	l.eventually(ctx, waitTime, func(ctx context.Context) bool { // killed members stay in the group until their session expires

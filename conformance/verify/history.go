@@ -65,6 +65,7 @@ const (
 	Restart       Kind = "restart"        // the command that restarts brokers begins
 	Resumed       Kind = "resumed"        // the brokers are back, and the clients have made progress
 	RestartFailed Kind = "restart-failed" // the command failed, or the brokers or the clients did not go on; see Error
+	TopicLost     Kind = "topic-lost"     // all brokers respond, and none has Topic, in which records were acknowledged
 	Unread        Kind = "unread"         // the final logs could not be read, so only the checks that need none apply
 
 	// The events of share group workers. Sharing declares that the workers of Group receive each record of Topic at most
@@ -80,7 +81,7 @@ const (
 var kinds = []Kind{
 	Send, Ack, Fail, Include, End, Ended, Unsure, Grant, Poll, Read, Loss, Watermark, Commit, Committed, Position,
 	Own, Disown, Take, Pipeline, Left, Log, View, Round, Tolerate, Complete, Kill, Fault, Mishap, Zombie, Healed, bump,
-	Restart, Resumed, RestartFailed, Unread, Sharing, Acknowledge, Acknowledged, Disconnect, DeadLetter, Minimums,
+	Restart, Resumed, RestartFailed, TopicLost, Unread, Sharing, Acknowledge, Acknowledged, Disconnect, DeadLetter, Minimums,
 }
 
 // The values of a Mishap event.

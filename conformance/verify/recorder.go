@@ -2,6 +2,8 @@ package verify
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -31,6 +33,7 @@ type Recorder struct {
 	history History
 	tally   Tally
 	written map[partition]writtenTo
+	acked   map[string]struct{} // topics
 	taken   map[place]struct{}
 	waiters map[*waiter]struct{}
 }
@@ -46,7 +49,10 @@ type waiter struct {
 
 // NewRecorder returns a Recorder with an empty history whose clock starts now.
 func NewRecorder() *Recorder {
-	return &Recorder{began: time.Now(), written: make(map[partition]writtenTo), taken: make(map[place]struct{}), waiters: make(map[*waiter]struct{})}
+	return &Recorder{
+		began: time.Now(), written: make(map[partition]writtenTo), acked: make(map[string]struct{}), taken: make(map[place]struct{}),
+		waiters: make(map[*waiter]struct{}),
+	}
 }
 
 // Add appends an event and sets its time.
@@ -73,6 +79,7 @@ func (r *Recorder) countLocked(e *Event) {
 		}
 	case Ack:
 		r.tally.Acked++
+		r.acked[e.Topic] = struct{}{}
 		if w := r.written[e.partition()]; !w.served {
 			r.waitLocked(e.partition(), writtenTo{w.piped, true}, -1)
 		}
@@ -130,6 +137,13 @@ func (r *Recorder) Tally() Tally {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.tally
+}
+
+// AckedTopics returns the sorted names of the topics in which a record has been acknowledged.
+func (r *Recorder) AckedTopics() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Sorted(maps.Keys(r.acked))
 }
 
 // Await blocks until cond is true for the tally, or ctx is done. cond is called for every event and must not call the recorder.

@@ -203,3 +203,12 @@ func TestWatermarksAfterACrash(t *testing.T) {
 		})
 	}
 }
+
+func TestLostTopicNeverPasses(t *testing.T) {
+	lost := History{{Kind: Restart}, {Kind: Kill}, {Kind: TopicLost, Topic: "t"}, {Kind: Unread}}
+	wantOnly(t, judgeSaved(t, lost), LostTopic)
+	wantOnly(t, judgeSaved(t, lost[:3]), LostTopic)
+	if v := judgeSaved(t, History{{Kind: Tolerate, Value: LostTopic}}, lost[:3]); v.Outcome() != Inconclusive {
+		t.Errorf("%s if the anomaly is tolerated, want %s", v.Outcome(), Inconclusive)
+	}
+}

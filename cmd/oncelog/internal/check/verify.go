@@ -121,6 +121,9 @@ func reportVerdict(a *cli.App, v verify.Verdict, more func(*VerdictReport)) erro
 		}
 	}
 	switch {
+	case r.Anomalies[verify.LostTopic] > 0:
+		return cli.Failed(cli.ExitFailed, "%w: the broker has lost its topics in a restart; "+
+			"if it runs in a container, keep its data directory on a volume", errBroken)
 	case r.Verdict == verify.Failed:
 		return cli.Failed(cli.ExitFailed, "%w; anomalies: %d", errBroken, len(v.Anomalies))
 	case r.Verdict == verify.Inconclusive && len(v.NotJudged) > 0:
@@ -224,7 +227,7 @@ func printVerdict(a *cli.App, r VerdictReport) {
 		fmt.Fprintf(a.Out, "allowed    %s: %s\n", one.Name, one.Detail)
 	}
 	for _, missed := range r.Missed {
-		fmt.Fprintf(a.Out, "missed     %s\n", missed)
+		fmt.Fprintf(a.Out, "missed     %s\n", strings.ReplaceAll(missed, "\n", "\n           "))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Anomalies)) {
 		fmt.Fprintf(a.Out, "anomaly    %s: %d times\n", name, r.Anomalies[name])

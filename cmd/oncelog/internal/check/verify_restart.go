@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
@@ -16,7 +17,7 @@ import (
 // The time limits of verify run --restart.
 const (
 	restartTimeout = 2 * time.Minute  // for one run of the command
-	resumeTimeout  = time.Minute      // for the clients to make progress once all brokers respond
+	resumeTimeout  = time.Minute      // for the topics to be back and the clients to make progress, once all brokers respond
 	groupsTimeout  = 10 * time.Second // for the groups to do so too; longer than the session of a killed member
 	maxRestartWait = time.Second      // the longest random pause before a restart
 )
@@ -46,24 +47,44 @@ type restartLoop struct {
 	logf     func(string, ...any)
 }
 
+// A lostTopicsError lists the topics with acknowledged records that no broker has after a restart.
+type lostTopicsError []string
+
+func (e lostTopicsError) Error() string {
+	return fmt.Sprintf("all brokers respond, but after %v they still lack these topics: %s", resumeTimeout, strings.Join(e, ", "))
+}
+
 // restartBrokers runs the command of --restart at least once, and again until --duration has passed or a restart fails.
-// It reports whether all brokers respond in the end.
-func (f *runFlags) restartBrokers(ctx context.Context, recorder *verify.Recorder, logf func(string, ...any)) (respond bool) {
+// It reports whether all brokers respond in the end, and whether they have lost a topic.
+func (f *runFlags) restartBrokers(ctx context.Context, recorder *verify.Recorder, logf func(string, ...any)) (respond, lost bool) {
 	loop := restartLoop{
 		brokers: f.target, recorder: recorder, logf: logf,
 		floors: verify.FloorsOf(f.workloads, verify.Mishaps{}, 1), random: rand.New(rand.NewPCG(f.seed, 0)),
 	}
 	err := loop.run(ctx, f.time)
 	if err == nil {
-		return true
+		return true, false
 	}
-	if ctx.Err() == nil {
-		logf("%v", err)
-		recorder.Add(verify.Event{Kind: verify.RestartFailed, Error: err.Error()})
-	}
+	lost = loop.record(ctx, err)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialTime)
 	defer cancel()
-	return f.target.Respond(ctx)
+	return f.target.Respond(ctx), lost
+}
+
+// record adds err, the result of run, to the history, and reports whether topics were lost.
+func (l *restartLoop) record(ctx context.Context, err error) (lost bool) {
+	if err == nil || ctx.Err() != nil {
+		return false
+	}
+	l.logf("%v", err)
+	topics, lost := errors.AsType[lostTopicsError](err)
+	for _, topic := range topics {
+		l.recorder.Add(verify.Event{Kind: verify.TopicLost, Topic: topic})
+	}
+	if !lost {
+		l.recorder.Add(verify.Event{Kind: verify.RestartFailed, Error: err.Error()})
+	}
+	return lost
 }
 
 // run restarts the brokers until duration has passed. Each restart begins a round, which lasts until the clients have
@@ -85,7 +106,7 @@ func (l *restartLoop) run(ctx context.Context, duration time.Duration) error {
 		err := l.restart(ctx, n)
 		if err == nil {
 			before = l.recorder.Tally()
-			err = l.awaitProgress(ctx, before)
+			err = l.awaitRecovery(ctx, before)
 		}
 		if err != nil {
 			return fmt.Errorf("restart %d failed: %w", n, err)
@@ -111,6 +132,17 @@ func (l *restartLoop) restart(ctx context.Context, n int) error {
 		l.logf("restart %d made no broker close a connection", n)
 	}
 	return l.brokers.AwaitReturn(ctx)
+}
+
+// awaitRecovery is like awaitProgress, and also waits for the topics with acknowledged records. The
+// clients can make progress without some of them.
+func (l *restartLoop) awaitRecovery(ctx context.Context, before verify.Tally) error {
+	end := time.Now().Add(resumeTimeout)
+	err := l.awaitProgress(ctx, before)
+	if lost := l.brokers.AwaitTopics(ctx, l.recorder.AckedTopics(), end); len(lost) > 0 {
+		return lostTopicsError(lost)
+	}
+	return err
 }
 
 // awaitProgress waits until the clients have done the work of one round since before.

@@ -267,15 +267,23 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, level int
 		return 0, err
 	}
 	rounds = 1 // the minimums of the whole run do not grow with restarts, which can follow each other within a second
+	respond, lost := true, false
 	if f.restart == nil {
 		rounds = f.runRounds(ctx, recorder, logf)
-	} else if !f.restartBrokers(ctx, recorder, logf) {
+	} else {
+		respond, lost = f.restartBrokers(ctx, recorder, logf)
+	}
+	switch {
+	case !respond:
 		logf("a broker does not respond, so the logs are not read, and the topics oncelog-verify-%x-... are not deleted", f.seed)
 		return rounds, load.Abort()
+	case lost:
+		err = load.Abort()
+	default:
+		load.Calm()
+		logf("the clients leave, and all is read; if a broker is stuck, this can take minutes")
+		err = load.Finish(ctx)
 	}
-	load.Calm()
-	logf("the clients leave, and all is read; if a broker is stuck, this can take minutes")
-	err = load.Finish(ctx)
 	if !f.keep {
 		err = errors.Join(err, load.Remove(context.WithoutCancel(ctx)))
 	}
