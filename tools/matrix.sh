@@ -98,7 +98,7 @@ $(cat "$scratch/totals.md")
 
 ## Method
 
-\`make matrix\` writes this page and the TSV file. It tests the brokers on one machine, one after the other, with \`--destructive\`, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector.
+\`make matrix\` writes this page and the TSV file. It tests each broker with \`--destructive\`, and runs four cases concurrently. Clusters of three brokers have three racks and the rack-aware replica selector.
 kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop. A case may take five minutes, but only one minute on kfake, and 10 s on the mock cluster.
 The mock cluster supports only a few requests, and accepts any sequence number.
 For \`crash\`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
