@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
@@ -125,7 +126,13 @@ func (b *Broker) deleteTopic(
 	if err := b.server.Quotas().Mutate(ctx, len(found.Partitions), version >= 5); err != nil {
 		return err
 	}
-	return b.metadata.DeleteTopic(ctx, found.ID)
+	if err := b.metadata.DeleteTopic(ctx, found.ID); err != nil {
+		return err
+	}
+	e := event.Of(event.Broker)
+	e.State, e.Topic = "deleted", found.Name
+	b.events.Add(&e)
+	return nil
 }
 
 // topicToDelete returns the topic that t identifies by name or id, or an error if it is unknown.

@@ -74,7 +74,7 @@ const (
 	// "killed" follows the broker's last event; its Took, if set, is the time since the kill began.
 	// State is "clock" if it has moved the clock of the cluster, and "reset", with Took, if it has reset the cluster.
 	// It is "cleared", with Topic, Partition and Offset to LastOffset, if it has deleted these records in a clear. One event
-	// with "clear" and Took follows those of all partitions.
+	// with "clear" and Took follows those of all partitions. It is "deleted", with Topic, if it has deleted that topic.
 	Broker
 	// Fault: a fault rule fired: Rule, API, State (the rule's action), Outcome, Reason (the rule's text and the outcome),
 	// Code if it responds with an error, and the names from the request. Lasting is set if the fault continues until the
@@ -272,3 +272,9 @@ const ReconnectTime = 500 * time.Millisecond
 
 // Hang is the Action of a Fault event after which the client's connection stays open without responses.
 const Hang = "hang"
+
+// Deletes reports whether e marks the end of a topic, by its deletion or by a reset. Later events
+// with that name are those of another topic.
+func (e *Event) Deletes(topic string) bool {
+	return e.Kind == Broker && (e.State == "reset" || e.State == "deleted" && e.Topic == topic)
+}

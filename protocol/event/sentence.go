@@ -255,6 +255,8 @@ func (e *Event) brokerState() string {
 		return "can reach the other brokers again"
 	case "reset":
 		return "has reset the cluster: all topics, groups and transactions are deleted"
+	case "deleted":
+		return "has deleted the topic " + e.Topic
 	case "clear":
 		return "has cleared the cluster: the records of all topics are deleted"
 	case "cleared":

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -170,6 +172,16 @@ func (c *clients) withDefaults(options []kgo.Opt) []kgo.Opt {
 		kgo.MetadataMinAge(soon), kgo.RetryBackoffFn(func(int) time.Duration { return soon }), kgo.DisableClientMetrics(),
 		kgo.SoftwareNameAndVersion(library.Own, "1"),
 	}, options...), c.options...)
+}
+
+// dropProducers drops all cached producers.
+func (c *clients) dropProducers() {
+	c.mu.Lock()
+	all := slices.Collect(maps.Values(c.producers))
+	c.mu.Unlock()
+	for _, p := range all {
+		p.drop()
+	}
 }
 
 // drop closes the producer and removes it from the cache. The next request creates a new one.

@@ -3,7 +3,7 @@
 // This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
 //
 //	GET  /                      the page; its files are embedded and load nothing from elsewhere
-//	GET  /api/state             a State: everything as it is now, or was up to 200 ms ago
+//	GET  /api/state             a State: everything as it is now, or was up to 200 ms ago; see also State.Stale
 //	GET  /api/overview          an Overview: all topics, groups and subjects with their counts, up to a second old
 //	GET  /api/topic?name=       a TopicOverview with partitions, settings and groups; /api/group?name= returns a GroupOverview
 //	                            with members and offsets, and /api/subject?name=&version= a SubjectOverview with its schema
@@ -13,6 +13,8 @@
 //	                            They begin with the oldest that is kept, or follow ?after=N or Last-Event-ID.
 //	                            "event: gap" reports that some in {"after":N,"up_to":M} were dropped,
 //	                            "event: restart" that N was another broker's and the numbers restart.
+//	                            With ?run= of a State, each restart is detected, and "event: changed" reports
+//	                            that the fault rules or the states of the brokers may be different.
 //	                            ?kind=refused,fence&txid=&topic=&client=&group=&pid=&node= shows those only;
 //	                            ?follow=false returns the kept events as a JSON array, and ends; the header
 //	                            Oncelog-Gap: true means that older ones are missing.

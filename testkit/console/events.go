@@ -23,6 +23,8 @@ const (
 	flushInterval = 100 * time.Millisecond
 	// keepAliveInterval is the idle time after which a comment is sent, to detect a client that has disconnected.
 	keepAliveInterval = 15 * time.Second
+	// watchInterval is how often the stream of a page looks for changes that no event reports.
+	watchInterval = 200 * time.Millisecond
 	// writeTime is the write timeout of a stream. A client that reconnects continues where it was.
 	writeTime = 10 * time.Second
 )
@@ -53,7 +55,19 @@ func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 		t.list()
 		return
 	}
+	if run := r.FormValue("run"); run != "" {
+		t.ofOtherRun, t.version = run != s.run, s.version
+	}
 	t.follow(ctx)
+}
+
+// version returns a text that changes with the fault rules and with the states of the brokers.
+func (s *Server) version() string {
+	version := fmt.Sprint(s.cfg.brokers())
+	if s.cfg.RulesVersion != nil {
+		version += s.cfg.RulesVersion()
+	}
+	return version
 }
 
 // A filter selects the events for a client, and the position after which they start. Empty fields match everything.
@@ -109,33 +123,63 @@ type eventStream struct {
 	events  []event.Event
 	text    []byte
 	gap     uint64 // the end of the last gap that was reported to the client
+
+	ofOtherRun bool          // the client's position is from another process
+	version    func() string // nil unless the client has named its run
+	told       string        // the version that was last reported to the client
 }
 
 // follow streams the matching events as server-sent events until the client disconnects or ctx ends.
 func (t *eventStream) follow(ctx context.Context) {
 	t.to.Header().Set("Content-Type", "text/event-stream")
 	t.text = append(t.text, "retry: 1000\n\n"...)
-	if t.filter.after > t.ring.Last() { // the position is from an earlier broker process
+	if t.ofOtherRun || t.filter.after > t.ring.Last() {
 		t.filter.after = 0
 		t.text = append(t.text, "event: restart\ndata: {}\n\n"...)
 	}
 	rest := time.NewTicker(flushInterval)
 	defer rest.Stop()
-	for t.send() == nil && t.control.Flush() == nil {
+	for t.noteChange(); t.send() == nil && t.control.Flush() == nil; t.noteChange() {
 		select {
 		case <-rest.C:
 		case <-ctx.Done():
 			return
 		}
-		quiet, cancel := context.WithTimeout(ctx, keepAliveInterval)
-		err := t.ring.Wait(quiet, t.filter.after)
-		cancel()
+		hasNews := t.await(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if err != nil {
+		if !hasNews {
 			t.text = append(t.text, ":\n\n"...)
 		}
+	}
+}
+
+// await waits for an event or a new version, and returns false if there is none within keepAliveInterval.
+func (t *eventStream) await(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, keepAliveInterval)
+	defer cancel()
+	if t.version == nil {
+		return t.ring.Wait(ctx, t.filter.after) == nil
+	}
+	for ctx.Err() == nil {
+		short, stop := context.WithTimeout(ctx, watchInterval)
+		err := t.ring.Wait(short, t.filter.after)
+		stop()
+		if err == nil || t.version() != t.told {
+			return true
+		}
+	}
+	return false
+}
+
+// noteChange buffers "event: changed" if the client has not been told of the present version.
+func (t *eventStream) noteChange() {
+	if t.version == nil {
+		return
+	}
+	if now := t.version(); now != t.told {
+		t.told, t.text = now, append(t.text, "event: changed\ndata: {}\n\n"...)
 	}
 }
 

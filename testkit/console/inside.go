@@ -30,7 +30,7 @@ type eachDelivered = func(first, last int64, state string, deliveries int16, mem
 // addInternals adds to s the details that only brokers in this process provide, through Config.Inside: node states and
 // addresses, Raft replicas, uncommitted batches and share group deliveries.
 func (v *view) addInternals(s *State) {
-	states := map[int32]string{}
+	states, brokers := map[int32]string{}, v.cfg.brokers()
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		if state := v.cfg.Inside.State(n.ID); state != "" {
@@ -39,6 +39,7 @@ func (v *view) addInternals(s *State) {
 		if address := v.cfg.Inside.Address(n.ID); address != "" {
 			n.Address = address
 		}
+		n.Starting = slices.ContainsFunc(brokers, func(b Node) bool { return b.ID == n.ID && b.Starting })
 		states[n.ID] = n.State
 	}
 	for _, t := range s.Topics {

@@ -19,6 +19,7 @@ import (
 
 // An Overview lists the topics, groups and subjects of a cluster, each sorted by name. Numbers that are not known are -1.
 type Overview struct {
+	Run       string            `json:"run"` // as in the State
 	Topics    []TopicOverview   `json:"topics"`
 	Groups    []GroupOverview   `json:"groups"`
 	Subjects  []SubjectOverview `json:"subjects"`
@@ -32,6 +33,7 @@ type Overview struct {
 // A TopicOverview describes a topic. Only /api/topic returns the fields from Logs on.
 type TopicOverview struct {
 	Name       string `json:"name"`
+	ID         string `json:"id,omitempty"` // as in the State
 	Internal   bool   `json:"internal"`
 	Partitions int    `json:"partitions"`
 	// Records is the sum of end minus start offsets. It also counts transaction markers, aborted records and compacted records.
@@ -82,7 +84,7 @@ func (s *Server) handleOverview() {
 }
 
 // serveJSON returns a handler that responds with the result of get as JSON. An error becomes 404 for notFound, 400 for
-// badRequest, and otherwise 502.
+// badRequest, 503 for errNoBroker, and otherwise 502.
 func serveJSON(get func(*http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		result, err := get(r)
@@ -91,6 +93,8 @@ func serveJSON(get func(*http.Request) (any, error)) http.HandlerFunc {
 			fail(w, http.StatusNotFound, err.Error())
 		case errors.As(err, new(badRequest)):
 			fail(w, http.StatusBadRequest, err.Error())
+		case errors.Is(err, errNoBroker):
+			fail(w, http.StatusServiceUnavailable, err.Error())
 		case err != nil:
 			fail(w, http.StatusBadGateway, err.Error())
 		default:
@@ -116,6 +120,7 @@ func (s *Server) Overview(ctx context.Context) (*Overview, error) {
 		return nil, err
 	}
 	o := &Overview{
+		Run:    s.run,
 		Topics: make([]TopicOverview, len(found.topics)), Groups: make([]GroupOverview, len(found.groups)),
 		Subjects: found.subjects.all, Registry: found.subjects.status, AllGroups: found.allGroups,
 		Changes: s.cfg.Records != nil, Problems: s.cfg.Problems != nil, Warnings: append([]string{}, found.warnings...),

@@ -70,8 +70,10 @@ func groupsByRank(groups []Group) []Group {
 // topicsInOrder returns the topics of applications, then those of the two commands, and last the internal ones, each by name.
 func topicsInOrder(topics []kmsg.MetadataResponseTopic) []kmsg.MetadataResponseTopic {
 	slices.SortFunc(topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(nameOf(a), nameOf(b)) })
-	return byRank(topics, func(t kmsg.MetadataResponseTopic) rank { return rankOf(nameOf(t), !t.IsInternal) })
+	return byRank(topics, topicRank)
 }
+
+func topicRank(t kmsg.MetadataResponseTopic) rank { return rankOf(nameOf(t), !t.IsInternal) }
 
 // partitionsInUse returns the partitions of unfinished transactions, and then those that members of groups have. It asks the brokers
 // only if m has more partitions than the view shows. Errors are left to the queries of the state, which repeat these requests.
@@ -111,19 +113,35 @@ func (v *view) partitionsInUse(ctx context.Context, m *kmsg.MetadataResponse) (u
 	return used
 }
 
+// hasRecords reports whether a partition is known to have records without a request, because its
+// leader runs in this process.
+func (v *view) hasRecords(topic string, p kmsg.MetadataResponseTopicPartition) bool {
+	if v.cfg.Inside == nil {
+		return false
+	}
+	held := v.cfg.Inside.Replica(p.Leader, topic, p.Partition)
+	if held == nil {
+		return false
+	}
+	_, _, end := held.Ends()
+	return end > 0
+}
+
+// A recordCheck reports whether a partition of a topic is known to have records.
+type recordCheck func(topic string, p kmsg.MetadataResponseTopicPartition) bool
+
 // keepPartitions sorts the partitions of topics, and removes all but limit of them. It keeps those of first in that order, and then
-// the others in the order of topics. It returns how many it has removed.
-func keepPartitions(topics []kmsg.MetadataResponseTopic, first []TopicAndPart, limit int) (removed int) {
-	var all []TopicAndPart
+// those of inTurns. It returns how many it has removed from each topic.
+func keepPartitions(topics []kmsg.MetadataResponseTopic, first []TopicAndPart, limit int, hasRecords recordCheck) map[string]int {
+	total := 0
 	for _, t := range topics {
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
-		for _, p := range t.Partitions {
-			all = append(all, TopicAndPart{nameOf(t), p.Partition})
-		}
+		total += len(t.Partitions)
 	}
-	if len(all) <= limit {
-		return 0
+	if total <= limit {
+		return nil
 	}
+	all := inTurns(topics, hasRecords)
 	isKept := make(map[TopicAndPart]bool, len(all))
 	for _, at := range all {
 		isKept[at] = false
@@ -135,10 +153,43 @@ func keepPartitions(topics []kmsg.MetadataResponseTopic, first []TopicAndPart, l
 			free--
 		}
 	}
+	removed := map[string]int{}
 	for i, t := range topics {
 		topics[i].Partitions = slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool {
 			return !isKept[TopicAndPart{nameOf(t), p.Partition}]
 		})
+		removed[nameOf(t)] = len(t.Partitions) - len(topics[i].Partitions)
 	}
-	return len(all) - limit
+	return removed
+}
+
+// inTurns returns the partitions of topics by the rank of their topic. Topics of the same rank take
+// turns, so that a large one does not displace the others. Within a topic and within a turn, those
+// with records come first.
+func inTurns(topics []kmsg.MetadataResponseTopic, hasRecords recordCheck) (all []TopicAndPart) {
+	type entry struct {
+		at          TopicAndPart
+		rank        rank
+		turn, empty int
+	}
+	var entries []entry
+	for _, t := range topics {
+		own := make([]entry, len(t.Partitions))
+		for i, p := range t.Partitions {
+			own[i] = entry{at: TopicAndPart{nameOf(t), p.Partition}, rank: topicRank(t)}
+			if !hasRecords(nameOf(t), p) {
+				own[i].empty = 1
+			}
+		}
+		slices.SortStableFunc(own, func(a, b entry) int { return a.empty - b.empty })
+		for i := range own {
+			own[i].turn = i
+		}
+		entries = append(entries, own...)
+	}
+	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Or(int(a.rank-b.rank), a.turn-b.turn, a.empty-b.empty) })
+	for _, e := range entries {
+		all = append(all, e.at)
+	}
+	return all
 }

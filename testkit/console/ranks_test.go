@@ -146,10 +146,22 @@ func TestTheLimitKeepsThePartitionsThatAreInUse(t *testing.T) {
 			}
 		}
 		r.transact("shop", false)
-		check("[empty:299 orders:1 returns:0]")
-		join("returns")
-		check("[empty:298 orders:1 returns:1]")
+		check("[empty:297 orders:2 returns:1]")
 		join("empty") // a group cannot displace the transaction
 		check("[empty:299 orders:1 returns:0]")
+	})
+}
+
+func TestALargeTopicDoesNotHideTheRecordsOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		succeed(t, r.broker.EnsureTopic(t.Context(), "aaa", 320))
+		succeed(t, r.broker.EnsureTopic(t.Context(), "orders", 200))
+		writeTo(t, connect(t, r.client()...), 199, 1)
+		topics := fetchJSON[console.State](t, r.page, "/api/state").Topics
+		orders := topics[slices.IndexFunc(topics, func(x console.Topic) bool { return x.Name == "orders" })]
+		if len(orders.Partitions) != 150 || orders.Omitted != 50 || orders.Partitions[149].HighWatermark != 1 {
+			t.Errorf("%d partitions of orders are shown and %d omitted; want 150, with the record, and 50", len(orders.Partitions), orders.Omitted)
+		}
 	})
 }

@@ -53,6 +53,8 @@ func (r *readers) apply(e *event.Event) {
 	switch {
 	case e.Kind == event.Broker && (e.State == "started" || e.State == "stopped" || e.State == "killed"):
 		maps.DeleteFunc(r.reading, func(k readerKey, _ Reader) bool { return k.node == e.Node })
+	case e.Deletes(e.Topic):
+		maps.DeleteFunc(r.reading, func(k readerKey, _ Reader) bool { return e.Deletes(k.Topic) })
 	case e.Kind != event.Reader:
 	case e.State == event.AtFollower || e.State == event.AtLeader:
 		r.reading[key] = Reader{Client: e.Client, Rack: e.Rack, Node: e.Node, Connection: e.Conn}

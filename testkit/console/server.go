@@ -2,7 +2,9 @@ package console
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -37,6 +39,11 @@ type Config struct {
 	// Inside provides the internal state of the brokers in this process. If it is nil, the page shows only what Kafka's
 	// protocol exposes.
 	Inside Inside
+	// Brokers returns the brokers that this process runs or has started, without asking them. With it, there is a State even
+	// while none responds. It may be nil.
+	Brokers func() []Node
+	// RulesVersion returns a text that changes whenever a fault rule is added, hits or ends. It may be nil.
+	RulesVersion func() string
 	// Faults serves /api/faults, /api/hits and /api/monitor. If it is nil, faults are unavailable.
 	Faults http.Handler
 	// Demos serves /api/demos and the paths below it. If it is nil, demos are unavailable.
@@ -85,6 +92,7 @@ type Config struct {
 // Only the goroutine that holds viewMu queries the cluster.
 type Server struct {
 	cfg     Config
+	run     string // see State.Run
 	mux     *http.ServeMux
 	begin   func()        // Config.Begin, once
 	readers chan struct{} // a semaphore for event streams
@@ -98,6 +106,7 @@ type Server struct {
 	idle   *time.Timer
 	newest atomic.Pointer[cachedState]
 
+	lastRead *State        // the newest that the brokers have responded to; guarded by viewMu, and kept when the server is idle
 	surveyor *surveyor     // guarded by viewMu, like view
 	changes  atomic.Uint64 // counts the requests that may have changed the cluster
 }
@@ -122,7 +131,7 @@ const (
 
 // New returns a Server for the web console and its JSON API. It opens no connections to the cluster yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, mux: http.NewServeMux(), readers: make(chan struct{}, maxReaders), viewMu: iomutex.New()}
+	s := &Server{cfg: cfg, run: rand.Text(), mux: http.NewServeMux(), readers: make(chan struct{}, maxReaders), viewMu: iomutex.New()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.begin = sync.OnceFunc(func() {
 		if cfg.Begin != nil {
@@ -155,7 +164,7 @@ func New(cfg Config) *Server {
 	s.mux.Handle("GET /api/problems", orNone(cfg.Problems, "problems cannot be listed here: this console gets no events from the brokers"))
 	s.mux.Handle("/api/wait/", orNone(cfg.Wait, "nobody can wait for anything here"))
 	s.mux.Handle("/api/cluster", orNone(cfg.Commands, noCommands))
-	s.mux.Handle("/api/reset", orNone(cfg.Reset, noReset))
+	s.mux.Handle("/api/reset", orNone(s.withNewProducers(cfg.Reset), noReset))
 	s.mux.Handle("/api/clear", orNone(cfg.Clear, noClear))
 	s.mux.Handle("POST /api/send", orNone(cfg.Send, noSend))
 	s.mux.Handle("/api/clock", orNone(cfg.Clock, noClock))
@@ -267,21 +276,35 @@ func (s *Server) fresh() []byte {
 // refresh queries the cluster, and caches and returns the State as JSON. The caller must hold viewMu. The query uses
 // the server's context, not a request's, because other requests may wait for it.
 func (s *Server) refresh() ([]byte, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
-	defer cancel()
-	if err := s.connect(); err != nil {
+	state, err := s.query()
+	switch {
+	case err == nil:
+		s.lastRead = state
+	case errors.Is(err, errNoBroker) || s.cfg.hasOutage():
+		state = s.staleState()
+	default:
 		return nil, err
 	}
-	state, err := s.view.state(ctx)
-	if err != nil {
-		return nil, err
-	}
+	state.Run = s.run
 	text, err := json.Marshal(state)
 	if err != nil {
 		return nil, err
 	}
 	s.newest.Store(&cachedState{time.Now(), text})
 	return text, nil
+}
+
+// query returns the State according to the brokers. The caller must hold viewMu.
+func (s *Server) query() (*State, error) {
+	if s.cfg.allSilent() {
+		return nil, errNoBroker
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
+	defer cancel()
+	if err := s.connect(); err != nil {
+		return nil, err
+	}
+	return s.view.state(ctx)
 }
 
 // connect creates s.view, which holds the Kafka client that queries the cluster, if there is none, and restarts the

@@ -2,16 +2,19 @@ package console
 
 // A State is a snapshot of a cluster. Lists are sorted by the names or IDs of their elements. Unknown numbers are -1.
 type State struct {
+	Run          string        `json:"run"`                  // differs after each restart of oncelog, with which the numbers of events begin again
 	Event        uint64        `json:"event"`                // the newest event when its queries began; later events apply on top of it
 	LastEvent    uint64        `json:"last_event,omitempty"` // the newest event when they ended; it may reflect events up to this one
 	At           string        `json:"at"`                   // RFC 3339
 	ClusterID    string        `json:"cluster_id"`
-	Software     string        `json:"software"`  // the broker software, as configured or guessed
-	Command      string        `json:"command"`   // the command that users type to run oncelog
-	ReadOnly     bool          `json:"read_only"` // no faults, no demos
-	Faults       bool          `json:"faults"`    // /api/faults takes rules
-	Records      bool          `json:"records"`   // /api/records sends and reads
-	Live         bool          `json:"live"`      // /api/events streams events; otherwise poll the State
+	Software     string        `json:"software"`        // the broker software, as configured or guessed
+	Command      string        `json:"command"`         // the command that users type to run oncelog
+	ReadOnly     bool          `json:"read_only"`       // no faults, no demos
+	Faults       bool          `json:"faults"`          // /api/faults takes rules
+	Commands     bool          `json:"commands"`        // /api/cluster takes commands for brokers
+	Stale        bool          `json:"stale,omitempty"` // no broker responds: all but the nodes is as of Event, which may be long ago
+	Records      bool          `json:"records"`         // /api/records sends and reads
+	Live         bool          `json:"live"`            // /api/events streams events; otherwise poll the State
 	Nodes        []Node        `json:"nodes"`
 	Topics       []Topic       `json:"topics"`
 	Transactions []Transaction `json:"transactions"`
@@ -24,7 +27,8 @@ type Node struct {
 	ID         int32  `json:"id"`
 	Address    string `json:"address"`
 	Controller bool   `json:"controller"`
-	State      string `json:"state"` // "up", "down", "paused", "isolated"
+	State      string `json:"state"`              // "up", "down", "paused", "isolated"
+	Starting   bool   `json:"starting,omitempty"` // it is down, but has been started
 	Rack       string `json:"rack,omitempty"`
 	// Console is the URL of the broker's own console, if the broker is a process of oncelog dev --processes.
 	Console string `json:"console,omitempty"`
@@ -34,8 +38,10 @@ type Node struct {
 // have no records.
 type Topic struct {
 	Name       string      `json:"name"`
+	ID         string      `json:"id,omitempty"` // differs from that of a deleted topic with this name; absent if the broker has no topic ids
 	Internal   bool        `json:"internal"`
 	Partitions []Partition `json:"partitions"`
+	Omitted    int         `json:"omitted,omitempty"` // the number of partitions that the limit of a State leaves out
 
 	id [16]byte
 }

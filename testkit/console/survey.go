@@ -75,6 +75,9 @@ func (s *Server) connectSurveyor() error {
 // contains is not nil and returns false for the cached one, it returns one that was begun after the call, because the
 // caller looks for a name that may be new.
 func (s *Server) survey(ctx context.Context, contains func(*survey) bool) (*survey, error) {
+	if s.cfg.allSilent() {
+		return nil, errNoBroker
+	}
 	called := time.Now()
 	if err := s.lockView(ctx); err != nil {
 		return nil, err
@@ -140,7 +143,7 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 	})
 	into.warnings, into.allGroups = state.Warnings, true
 	v.noteNodes(into, nodes)
-	into.addTopics(state.Topics, metadata, logs)
+	into.addTopics(state.Topics, logs)
 	into.addGroups(state.Groups, logs)
 	return nil
 }
@@ -195,15 +198,11 @@ func (n *node) querySizes(ctx context.Context) error {
 // known reports whether the leader has returned the start and the end of the log. l may be nil.
 func (l *led) known() bool { return l != nil && l.LogStartOffset >= 0 && l.HighWatermark >= 0 }
 
-func (v *survey) addTopics(topics []Topic, metadata *kmsg.MetadataResponse, logs map[TopicAndPart]*led) {
-	partitions := map[string]int{} // topics has fewer beyond the limit
-	for _, t := range metadata.Topics {
-		partitions[nameOf(t)] = len(t.Partitions)
-	}
+func (v *survey) addTopics(topics []Topic, logs map[TopicAndPart]*led) {
 	var unknown []*led
 	for _, t := range topics {
-		one := TopicOverview{Name: t.Name, Internal: t.Internal || t.Name == "_schemas", Partitions: partitions[t.Name]}
-		if len(t.Partitions) < one.Partitions {
+		one := TopicOverview{Name: t.Name, ID: t.ID, Internal: t.Internal || t.Name == "_schemas", Partitions: len(t.Partitions) + t.Omitted}
+		if t.Omitted > 0 {
 			one.Records, one.Count, one.Bytes = -1, -1, -1
 		}
 		for _, p := range t.Partitions {

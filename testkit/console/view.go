@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net"
@@ -56,24 +57,32 @@ func newView(client *kgo.Client, cfg *Config) *view {
 	return &view{client: client, cfg: cfg, limits: limits{maxPartitions, maxGroups}, software: cfg.Software, tails: map[place]*tail{}}
 }
 
+// emptyState returns a State as of now that has only what the configuration determines.
+func (c *Config) emptyState() *State {
+	s := &State{
+		At:      time.Now().UTC().Format(time.RFC3339Nano),
+		Command: cmp.Or(c.Command, "oncelog"),
+
+		ReadOnly: c.Faults == nil && c.Demos == nil,
+		Faults:   c.Faults != nil,
+		Commands: c.Commands != nil,
+		Records:  c.Records != nil,
+
+		Topics:       []Topic{},
+		Transactions: []Transaction{},
+		Groups:       []Group{},
+		Warnings:     slices.Clone(c.Notes),
+	}
+	if c.Events != nil {
+		s.Event, s.Live = c.Events.Last(), true
+	}
+	return s
+}
+
 // state queries all brokers concurrently and returns the cluster's State. A broker that does not respond is reported in
 // the warnings.
 func (v *view) state(ctx context.Context) (*State, error) {
-	s := &State{
-		At:      time.Now().UTC().Format(time.RFC3339Nano),
-		Command: cmp.Or(v.cfg.Command, "oncelog"),
-
-		ReadOnly: v.cfg.Faults == nil && v.cfg.Demos == nil,
-		Faults:   v.cfg.Faults != nil,
-		Records:  v.cfg.Records != nil,
-
-		Transactions: []Transaction{},
-		Groups:       []Group{},
-		Warnings:     slices.Clone(v.cfg.Notes),
-	}
-	if v.cfg.Events != nil {
-		s.Event, s.Live = v.cfg.Events.Last(), true
-	}
+	s := v.cfg.emptyState()
 	response, err := v.metadata(ctx)
 	if err != nil {
 		return nil, err
@@ -222,16 +231,20 @@ func (v *view) queryNodes(ctx context.Context, s *State, m *kmsg.MetadataRespons
 // layOut creates the topics and partitions of s from the metadata m, up to the configured number of partitions, and
 // adds each partition to the list of its leader among nodes. It returns all these partitions. At the limit, it prefers those of first.
 func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node, first []TopicAndPart) (all []*led) {
-	s.Topics = []Topic{}
 	known := map[place]*tail{}
 	topics := topicsInOrder(m.Topics)
-	left := keepPartitions(topics, first, v.limits.partitions)
+	omitted, left := keepPartitions(topics, first, v.limits.partitions, v.hasRecords), 0
 	for _, t := range topics {
+		left += omitted[nameOf(t)]
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			s.Warnings = append(s.Warnings, apiname.InErrorText(fmt.Sprintf("topic %s: %v", nameOf(t), err)))
 			continue
 		}
 		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions)), id: t.TopicID}
+		topic.Omitted = omitted[topic.Name]
+		if t.TopicID != [16]byte{} {
+			topic.ID = base64.RawURLEncoding.EncodeToString(t.TopicID[:])
+		}
 		for i, p := range t.Partitions {
 			one := &topic.Partitions[i]
 			*one = Partition{

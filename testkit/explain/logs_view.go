@@ -71,6 +71,9 @@ func (v *logsView) eventsOf(logs shownLogs) (all []event.Event) {
 		n, _ := v.ring.Read(after, buffer)
 		for i := range buffer[:n] {
 			e := &buffer[i]
+			if e.Deletes(e.Topic) {
+				all = slices.DeleteFunc(all, func(old event.Event) bool { return old.Topic != "" && e.Deletes(old.Topic) })
+			}
 			id, _ := e.RequestID()
 			needed := e.Kind == event.Fault || e.Kind == event.Broker
 			if e.Kind == event.Append || e.Kind == event.Duplicate {

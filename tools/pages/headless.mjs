@@ -27,15 +27,20 @@ const fetch = (path, { method, headers, body }) => new Promise((resolve, reject)
 class EventSource {
   #closed = false
   #request
+  #type = '' // of the event that is being read
   constructor(path) {
     const fail = () => this.#closed || this.onerror?.()
     this.#request = request(new URL(path, address), response => {
       this.onopen?.()
-      createInterface({ input: response }).on('error', fail).on('close', fail)
-        .on('line', line => !this.#closed && line.startsWith('data: ') && this.onmessage({ data: line.slice('data: '.length) }))
+      createInterface({ input: response }).on('error', fail).on('close', fail).on('line', line => this.#closed || this.#take(line))
     }).on('error', fail).end()
   }
-  addEventListener() {}
+  #take(line) {
+    if (line === '') this.#type = ''
+    if (line.startsWith('event: ')) this.#type = line.slice('event: '.length)
+    if (line.startsWith('data: ')) this[`on${this.#type || 'message'}`]?.({ data: line.slice('data: '.length) })
+  }
+  addEventListener(type, listener) { this[`on${type}`] = listener }
   close() {
     this.#closed = true
     this.#request.destroy()
@@ -103,8 +108,7 @@ globalThis.probe = {
 }
 
 store.onChange(draw)
-store.onEvent(event => event.kind === 'fault' && askFaults(page).then(() => store.changed()))
-await follow(store)
+await follow(store, () => askFaults(page).then(() => store.changed()))
 await askFaults(page)
 await course.open(page, store)
 for await (const line of createInterface({ input: process.stdin })) console.log(JSON.stringify(await (0, eval)(JSON.parse(line)) ?? null))

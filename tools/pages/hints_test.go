@@ -110,7 +110,6 @@ func (r *courseRun) press(buttons []button) {
 
 // observe reads the page after its next redraw, and then the broker. It returns what is unsettled or false, or "".
 func (r *courseRun) observe() string {
-	before := r.state
 	r.world = world{acts: r.acts, events: r.events}
 	if err := json.Unmarshal(r.page.eval(r.T, fmt.Sprintf("probe.look(%d)", r.newestEvent())), &r.screen); err != nil {
 		r.Fatal(err)
@@ -120,8 +119,7 @@ func (r *courseRun) observe() string {
 	var news []brokerEvent
 	r.get(fmt.Sprint("/api/events?follow=false&after=", final(r.events).N), &news)
 	r.events = append(r.events, news...)
-	if len(r.state.Nodes) == 0 { // no broker responds, so there is no snapshot
-		r.state = before
+	if len(r.failed()) == len(r.state.Nodes) { // the snapshot may be stale
 		r.followBrokers()
 	}
 	if r.newestEvent() > min(r.Event, r.state.Event) {
@@ -254,7 +252,7 @@ var mistakes = []struct{ lesson, moves, hint string }{
 	{"groups", "*Start a consumer* Partition *0* *Send* Partition *1* *Send* Partition *2* *Send* *Start another consumer*", "no record"},
 	{"failures", "*Send* *Kill* on broker follower *Kill* on broker crown", "The majority is gone"},
 	{"failures", "*Send* *Kill* on broker 1 *Kill* on broker 2 *Kill* on broker 3", "3 of 3 brokers have failed"},
-	{"failures", "*Send* *Isolate* on broker 3 *Kill* on broker 3 *Start again* on broker 3", "keeps it from starting"},
+	{"failures", "*Send* *Isolate* on broker 3 *Kill* on broker 3 *Start again* on broker 3", ""},
 	{"failures", "*Send* *Kill* on broker crown *reload*", "a lesson begins with all brokers"},
 }
 

@@ -20,11 +20,11 @@ func TestTheListCountsLikeRecords(t *testing.T) {
 	}
 	tb.produce(t, client, &kgo.Record{Topic: "wide", Partition: 299})
 	tb.produce(t, client, &kgo.Record{Topic: "zebra"})
-	const want = "All topics,orders 45,wide unknown,zebra unknown"
+	const want = "All topics,orders 45,wide unknown,zebra 1"
 	const listed = `[...document.querySelectorAll('[data-key=own] button')].map(e => e.textContent.trim()).join()`
 	tb.until(t, patience, want, fmt.Sprintf(`%s === %q`, listed, want))
 	tb.chooseTopic(t, "zebra")
-	tb.untilText(t, "#lanes", "too many partitions")
+	tb.until(t, patience, "its record", `document.querySelector('[data-partition="zebra-0"] .batch')`)
 	tb.quiet(t)
 }
 

@@ -46,8 +46,8 @@
   const nextScreen = () => new Promise(resolve => {
     drawn = () => {
       const topic = document.getElementById('send-topic')?.value
-      const { live, lost } = probe.store
-      const screen = { done: 0, clients: '', buttons: [], fields: {}, busy, ruling, topic, event: lost ? live.event : live.told }
+      const { live } = probe.store
+      const screen = { done: 0, clients: '', buttons: [], fields: {}, busy, ruling, topic, event: live.stale ? live.event : live.told }
       for (const root of probe.roots()) read(root, screen, 0)
       drawn = () => {}
       resolve(screen)

@@ -89,10 +89,10 @@ const moves = {
     p.readers.sort((a, b) => a.client === b.client ? a.node - b.node : a.client < b.client ? -1 : 1)
   },
   broker(state, e) {
-    if (['clock', 'reset', 'clear', 'cleared'].includes(e.state)) return // these change the cluster, not the state of the broker
-    const node = state.nodes.find(n => n.id === e.node)
-    const now = { started: 'up', resumed: 'up', rejoined: 'up', stopped: 'down', killed: 'down' }[e.state] ?? e.state
-    if (node && now) node.state = now
+    if (e.state === 'reset') Object.assign(state, { topics: [], transactions: [], groups: [] })
+    if (e.state === 'deleted') removeTopic(state, e.topic)
+    const node = state.nodes.find(n => n.id === e.node), isKnown = e.n <= state.last_event // a snapshot reads the brokers' states last
+    if (node && nextStates[e.state] && !isKnown) Object.assign(node, { state: nextStates[e.state], starting: false })
     if (!['started', 'stopped', 'killed'].includes(e.state)) return
     for (const p of state.topics.flatMap(t => t.partitions)) p.readers &&= p.readers.filter(r => r.node !== e.node)
   },
@@ -104,6 +104,15 @@ function onlyLostContact(state, p, e) {
   const runs = state.nodes.some(n => n.id === p.leader && n.state === 'up')
   return !(e.leader >= 0) && e.node !== p.leader && e.leader_epoch === p.leader_epoch && runs
 }
+
+// removeTopic removes a topic from a state, with the offsets of groups in it.
+export function removeTopic(state, name) {
+  state.topics = state.topics.filter(t => t.name !== name)
+  for (const g of state.groups) g.offsets = g.offsets.filter(o => o.topic !== name)
+}
+
+// nextStates maps the state in a broker's event to the state that the broker has from then on.
+const nextStates = { started: 'up', resumed: 'up', rejoined: 'up', stopped: 'down', killed: 'down', paused: 'paused', isolated: 'isolated' }
 
 // priorStates maps the state in a broker's event to the state that the broker had until then.
 const priorStates = { started: 'down', resumed: 'paused', rejoined: 'isolated', stopped: 'up', killed: 'up', paused: 'up', isolated: 'up' }

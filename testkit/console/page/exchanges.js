@@ -12,7 +12,7 @@ export function exchangesOf(events) {
   for (let i = events.length - 1; i >= Math.max(0, events.length - newest); i--) {
     const e = events[i]
     if (!e.client_port) continue
-    const key = e[requestOf] ??= `${e.node}/${e.client_port}/${e.correlation}`
+    const key = requestKey(e)
     let x = requests.get(key)
     if (!x) {
       if (!begins(e)) continue
@@ -29,6 +29,9 @@ export function exchangesOf(events) {
 
 // requestOf is the property in which an event caches the key of its request, which each redraw needs.
 const requestOf = Symbol('request')
+
+// requestKey returns a key that the events of one request share.
+export const requestKey = e => e[requestOf] ??= `${e.node}/${e.client_port}/${e.correlation}`
 
 // begins reports whether an event warrants an exchange. Successful fetches do not, since consumers fetch constantly.
 const begins = e => e.kind === 'request' ? (!fetches.includes(e.api) || e.code) && e.code !== memberIdRequired : ['append', 'duplicate', 'refused', 'fault'].includes(e.kind)

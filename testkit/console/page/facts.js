@@ -66,7 +66,7 @@ export function factsOf(view, page) {
   const deliveries = own.filter(e => e.kind === 'delivery'), reader = page.reader?.ended ? null : page.reader
   const sends = sendsOf(view, page.answers), transaction = transactionOf(view, own, page.answers)
   return {
-    ...sends, ...transaction, ...processorOf(view, page), ...clusterOf(view, own, page.rules),
+    ...sends, ...transaction, ...processorOf(view, page), ...clusterOf(view, own),
     isBusy: sends.isSending || transaction.isEnding,
     form: page.form, consumers: page.consumers, workers: page.workers, partitions, stored, reader, deliveries,
     armed: page.rules.filter(r => r.hits === 0).map(r => produceFaultOf(r.rule, view.topic)).filter(Boolean),
@@ -145,16 +145,14 @@ function processorOf(view, { consumers: [c], held, crashes }) {
   }
 }
 
-const recoveries = [['kill', 'Start again'], ['pause', 'Resume'], ['isolate', 'Reconnect']]
+const recoveries = { down: 'Start again', paused: 'Resume', isolated: 'Reconnect' }
 
-// failedOf returns the brokers that are not up. button is the one that ends a broker's fault, if one of the rules has caused it.
-export const failedOf = (state, rules = []) => state.nodes.filter(node => node.state !== 'up').map(node => {
-  const lasts = fault => rules.some(r => r.lasting > 0 && r.rule.startsWith(`${fault} `) && r.rule.split(' ').includes(`node=${node.id}`))
-  return { ...node, button: recoveries.find(([fault]) => lasts(fault))?.[1] }
-})
+// failedOf returns the brokers that are not up. button is the one that ends a broker's state, unless it is starting.
+export const failedOf = state =>
+  state.nodes.filter(node => node.state !== 'up').map(node => ({ ...node, button: node.starting ? undefined : recoveries[node.state] }))
 
 // clusterOf returns the facts about the brokers. The last election or write before a kill shows who was the leader.
-function clusterOf(view, own, rules) {
+function clusterOf(view, own) {
   const kills = view.events.filter(e => e.kind === 'broker' && e.state === 'killed')
   // The state can show a broker as down before the event of its kill, so an earlier kill must not stand for that one.
   const isStart = e => e.kind === 'broker' && e.state === 'started'
@@ -164,7 +162,7 @@ function clusterOf(view, own, rules) {
   const newest = told.reduce((a, b) => b.leader_epoch >= a.leader_epoch ? b : a, told[0])
   return {
     brokers: view.state.nodes.length, isLed: view.isLed(view.partitions()[0]),
-    failed: failedOf(view.state, rules).map(node => ({ ...node, since: unlessEnded(kills.findLast(e => e.node === node.id))?.n })),
+    failed: failedOf(view.state).map(node => ({ ...node, since: unlessEnded(kills.findLast(e => e.node === node.id))?.n })),
     kill: kill ? { n: kill.n, node: kill.node, wasLeader: (newest?.kind === 'append' ? newest.node : newest?.leader) === kill.node } : null,
   }
 }

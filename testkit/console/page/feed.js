@@ -21,9 +21,10 @@ const maxRechecks = 5
 // history is the number of events before the first snapshot to request.
 const history = 3000
 
-// follow keeps a store up to date while the view of logs is shown.
-export async function follow(store) {
+// follow keeps a store up to date while the view of logs is shown. It calls rulesChanged when the fault rules may be different.
+export async function follow(store, rulesChanged) {
   let timer = 0, asking = false, again = false, asked = 0, rechecks = 0
+  let source = null, run // the stream of events, and the run of oncelog to which it belongs
   const countSoon = counter(store)
 
   async function refresh() {
@@ -34,6 +35,7 @@ export async function follow(store) {
     try {
       store.snapshot(await ask('GET', 'api/state'))
       store.connected(true)
+      listenIfSeen()
       countSoon()
     } catch (error) {
       store.connected(false, error.message)
@@ -51,37 +53,44 @@ export async function follow(store) {
 
   const soon = () => later(Math.max(refreshAfter, asked + store.rest() - performance.now()))
 
+  function listen() {
+    run = store.live.run
+    source = listenTo(`api/events?after=${store.last || Math.max(0, store.live.event - history)}&run=${run}`)
+    source.onmessage = message => {
+      if (!store.add(JSON.parse(message.data))) return
+      rechecks = 0
+      soon()
+    }
+    source.addEventListener('changed', () => {
+      rulesChanged()
+      soon()
+    })
+    source.addEventListener('gap', () => later(0))
+    source.addEventListener('restart', () => { // the next snapshot begins the new run
+      stopListening()
+      later(0)
+    })
+    source.onopen = source.onerror = () => later(0)
+  }
+
+  function stopListening() {
+    source?.close()
+    source = null
+  }
+
+  // A browser has six connections to a server for all tabs, so the stream is closed while the logs are not visible.
+  function listenIfSeen() {
+    const isWanted = store.live.live && !document.hidden && !showsRecords()
+    if (!isWanted || run !== store.live.run) stopListening()
+    if (isWanted && !source) listen()
+  }
+
   do await refresh()
   while (!store.loaded && await rest())
   addEventListener('hashchange', () => {
     if (showsRecords()) store.fresh = false
     else if (!store.fresh) refresh()
   })
-  if (!store.live.live) return
-  let source = null
-  function listen() {
-    const after = store.events.at(-1)?.n ?? Math.max(0, store.live.event - history)
-    source = listenTo(`api/events?after=${after}`)
-    source.onmessage = message => {
-      const event = JSON.parse(message.data)
-      if (!store.add(event)) return
-      rechecks = 0
-      soon()
-    }
-    source.addEventListener('gap', () => later(0))
-    source.addEventListener('restart', () => { // another broker, whose event numbers start again
-      store.forget()
-      later(0)
-    })
-    source.onopen = source.onerror = () => later(0)
-  }
-  // A browser has six connections to a server for all tabs, so the stream is closed while the logs are not visible.
-  function listenIfSeen() {
-    if (!document.hidden && !showsRecords()) return source ?? listen()
-    source?.close()
-    source = null
-  }
-  listenIfSeen()
   document.addEventListener('visibilitychange', listenIfSeen)
   addEventListener('hashchange', listenIfSeen)
 }
@@ -95,8 +104,8 @@ function counter(store) {
     store.changed()
   }
   return () => {
-    const logs = store.live.topics.filter(isUserTopic).flatMap(t => t.partitions.filter(p => p.leo > 0).map(p => [t.name, p.start, p.hw]))
-    if (!store.live.live || store.live.saved || String(logs) === known) return
+    const logs = store.live.topics.filter(isUserTopic).flatMap(t => t.partitions.filter(p => p.leo > 0).map(p => [t.id, p.start, p.hw]))
+    if (!store.live.live || store.live.saved || store.live.stale || String(logs) === known) return
     known = String(logs)
     clearTimeout(timer)
     timer = setTimeout(count, countAfter)
@@ -104,7 +113,8 @@ function counter(store) {
 }
 
 // catchesUp reports whether a replica is behind. No event reports when it has caught up.
-const catchesUp = state => state.topics.some(t => t.partitions.some(p => p.raft?.some(r => r.role === 'follower' && r.leo < p.leo)))
+const catchesUp = state =>
+  !state.stale && state.topics.some(t => t.partitions.some(p => p.raft?.some(r => r.role === 'follower' && r.leo < p.leo)))
 
 // isIncomplete reports whether another snapshot may add something, although no further event will ask for one.
 const isIncomplete = state => isBehind(state) || hasFailedQuery(state) || hasUnchecked(state)

@@ -361,8 +361,6 @@ export function outage({ failed, brokers, isLed }) {
   }
   const other = failed.find(node => node.state !== 'down')
   if (other) return advise(`Broker ${other.id} is ${other.state}, but this lesson is about a killed broker.`, recover([other]))
-  const held = failed.find(node => node.button && node.button !== 'Start again')
-  if (held) return advise(`Broker ${held.id} is down, because its other fault keeps it from starting.`, recover([held]))
   return !isLed && 'The brokers are electing a leader.'
 }
 

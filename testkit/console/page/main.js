@@ -31,6 +31,7 @@ import { parseRecord, showsRecords } from './records/address.js'
 import { Store } from './store.js'
 import { chooseFirstView, showsStart, showView } from './tabs.js'
 import { View } from './view.js'
+import { forgetAnswers } from './why.js'
 
 const store = new Store()
 const byId = id => document.getElementById(id)
@@ -165,14 +166,14 @@ function act(element) {
 }
 
 // attempt calls an action, stores its error message for display, and schedules a redraw.
-async function attempt(what, rest) {
+async function attempt(what) {
   page.trouble = ''
   try {
     await what()
   } catch (error) {
     page.trouble = error.message
   }
-  store.changed(rest)
+  store.changed()
 }
 
 document.addEventListener('click', click => {
@@ -236,17 +237,35 @@ addEventListener('hashchange', () => {
   store.changed()
 })
 
+// followRules fetches the fault rules. The header reports a server that fails, and the stream of events asks again when it is back.
+async function followRules() {
+  if (store.live.faults) await askFaults(page).catch(() => {})
+  store.changed(store.rest())
+}
+
+// forget drops what the page remembers of a deleted topic, or of all that a restart or a reset has ended if topic is ''.
+function forget(topic) {
+  const isEnded = one => !topic || one?.topic === topic
+  forgetAnswers()
+  if ([sending.reading(), ...sending.answers].some(isEnded)) sending.forget()
+  if (page.played?.steps.some(isEnded)) page.played = null
+  if (!topic || page.chosen?.includes(`${topic}-`)) page.chosen = null
+  if (topic) return
+  Object.assign(page, { rules: [], clicks: [], test: '', trouble: '' })
+  followRules()
+}
+
 let started = false
 
 // startLogs starts following the cluster. It is called when the start or the view of logs is first shown.
 async function startLogs() {
   started = true
-  await follow(store)
+  await follow(store, followRules)
   if (store.finding) {
     page.chosen = store.finding.chosen
     store.seek(store.finding.event || null)
   }
-  if (store.live.faults) await attempt(() => askFaults(page))
+  await followRules()
   if (!store.live.read_only || store.live.saved) await attempt(async () => { page.demos = await ask('GET', 'api/demos') })
   if (page.lesson) await attempt(() => course.open(page, store))
   page.ready = true
@@ -255,7 +274,7 @@ async function startLogs() {
 
 await chooseFirstView()
 store.onChange(draw)
-store.onEvent(event => { if (event.kind === 'fault' && store.live.faults) attempt(() => askFaults(page), store.rest()) })
+store.onEnd(forget)
 addEventListener('resize', () => store.changed())
 const resized = new ResizeObserver(() => store.changed(store.rest())) // a redraw may resize them, or show logs that had no width
 for (const element of [document.body, byId('lanes')]) resized.observe(element)

@@ -22,6 +22,12 @@ export function meet(e) {
   lookOfClient(e.client, run)
 }
 
+// forgetWriters drops the writers of a topic's batches, or all that is known if topic is ''.
+export function forgetWriters(topic) {
+  if (!topic) for (const map of [given, writers, users, owners]) map.clear()
+  for (const map of [writers, users]) for (const key of map.keys()) if (key.replace(/-\d+\/\d+$/, '') === topic) map.delete(key)
+}
+
 // own records which client uses a producer id, and from which epoch. Most clients get a new epoch with each transaction.
 function own(e, run) {
   if (!owners.has(e.pid)) owners.set(e.pid, [])

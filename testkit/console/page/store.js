@@ -1,6 +1,7 @@
 // The page's data: the current state of the cluster, and enough history to go back in time.
-import { apply, complete, nodesBefore, PendingOffsets } from './apply.js'
-import { meet } from './producers.js'
+import { apply, complete, nodesBefore, PendingOffsets, removeTopic } from './apply.js'
+import { requestKey } from './exchanges.js'
+import { forgetWriters, meet } from './producers.js'
 import { isInternal } from './words.js'
 
 const maxEvents = 6000
@@ -13,11 +14,12 @@ const pause = 1000 // milliseconds
 const nothing = { event: 0, at: '', software: '', nodes: [], topics: [], transactions: [], groups: [] }
 
 // A Store holds the newest State (live) and the one that is shown (state). They are the same unless the user went back to an earlier
-// event.
+// event. All that it holds belongs to one run of oncelog since its last reset, and to the topics that have not been deleted.
 export class Store {
   live = structuredClone(nothing)
   state = this.live
   events = [] // ordered by number, with gaps only where the server could not keep up
+  last = 0 // the number of the newest event that has arrived
   at = null // the event that is shown, or null for the present
   lost = '' // the error if the server does not respond
   loaded = false
@@ -27,7 +29,9 @@ export class Store {
   #snapshots = [{ event: 0, state: nothing }]
   #pending = new PendingOffsets()
   #listeners = []
-  #eventListeners = []
+  #endListeners = []
+  #opened = 0 // the newest event at the first snapshot of this run
+  #topics = new Map() // by name: the id in the newest snapshot, and that snapshot's event
   #ahead = 0 // milliseconds that the server's clock is ahead of this machine's
   #drawn = 0 // start of the last redraw
   #rested = 0 // earliest time for the next redraw
@@ -40,8 +44,9 @@ export class Store {
   // onChange registers a listener that is called before each frame in which something has changed.
   onChange(listener) { this.#listeners.push(listener) }
 
-  // onEvent registers a listener that is called for each event newer than the state.
-  onEvent(listener) { this.#eventListeners.push(listener) }
+  // onEnd registers a listener that is called with the name of a topic that was deleted, or with '' after a restart or a reset. Whoever
+  // remembers something about the cluster must drop it then.
+  onEnd(listener) { this.#endListeners.push(listener) }
 
   // now returns the time of the moment that is shown, on the server's clock.
   now() { return this.at === null && !this.live.saved ? Date.now() + this.#ahead : Date.parse(this.state.at) }
@@ -82,12 +87,22 @@ export class Store {
     for (const t of state.topics) for (const p of t.partitions ?? []) { p.batches ??= []; p.producers ??= []; p.replicas ??= []; p.isr ??= [] }
     for (const t of state.transactions) t.partitions ??= []
     for (const g of state.groups) { g.members ??= []; g.offsets ??= [] }
-    for (const t of state.topics) if (!this.#ages.has(t.name)) this.#ages.set(t.name, this.loaded ? this.#ages.size : 0)
+    const restarted = this.loaded && state.run !== this.live.run, isFirst = restarted || !this.loaded
+    if (restarted) {
+      this.#dropAll(Infinity)
+      this.#topics.clear()
+      this.last = 0
+    }
+    if (isFirst) this.#opened = state.last_event ?? state.event
     state.told = state.event // events advance only state.event
-    this.#snapshots.push({ event: state.event, state: structuredClone(state) })
-    if (this.#snapshots.length > maxSnapshots) this.#snapshots.splice(1, 1)
+    const taken = { event: state.event, state: structuredClone(state) }
     for (const e of this.events) if (e.n > state.event) apply(state, e)
     this.live = state
+    if (restarted) this.#tellEnd('')
+    this.#noteTopics(state)
+    for (const t of state.topics) if (!this.#ages.has(t.name)) this.#ages.set(t.name, isFirst ? 0 : this.#ages.size)
+    this.#snapshots.push(taken)
+    if (this.#snapshots.length > maxSnapshots) this.#snapshots.splice(1, 1)
     this.#ahead = (Date.parse(state.at) || Date.now()) - Date.now()
     this.loaded = this.fresh = true
     this.state = this.at === null ? state : this.#before(this.at) // this adds the records of batches that were new when the user went back
@@ -97,8 +112,10 @@ export class Store {
   // add stores an event, and returns true if it is newer than the state. It ignores events of Kafka's internal topics, which snapshots
   // cover, and of the server's own requests for this page: there are so many that they would bury the rest.
   add(event) {
+    if (event.n <= this.last) return false
+    this.last = event.n
     if (isInternal(event.topic) || isBackground(event)) return false
-    if (event.n <= (this.events.at(-1)?.n ?? 0)) return false
+    if (event.kind === 'broker' && !this.live.saved) this.#noteEnd(event)
     this.events.push(event)
     meet(event)
     this.#pending.note(event)
@@ -109,17 +126,51 @@ export class Store {
     this.changed(this.rest())
     if (event.n <= this.live.event) return false
     apply(this.live, event)
-    for (const listener of this.#eventListeners) listener(event)
     return true
   }
 
-  // forget drops the history, whose event numbers belong to a broker that has gone.
-  forget() {
+  // noteTopics ends each topic whose name has another id in a snapshot. That can arrive before the event of the deletion.
+  #noteTopics(state) {
+    const before = this.#topics, known = state.topics.filter(t => t.id)
+    this.#topics = new Map(known.map(t => [t.name, { id: t.id, event: state.event }]))
+    for (const { name } of known.filter(t => before.has(t.name) && before.get(t.name).id !== t.id)) {
+      this.#dropTopic(name, Infinity)
+      this.#tellEnd(name)
+    }
+  }
+
+  // noteEnd drops the history that a reset or the deletion of a topic has ended. It tells the listeners unless the page has never seen
+  // what has ended, or they know already.
+  #noteEnd({ state, topic = '', n }) {
+    if (state !== 'reset' && state !== 'deleted') return
+    const isNews = n > (this.#topics.get(topic)?.event ?? this.#opened)
+    for (const [name, { event }] of this.#topics) if (event < n && (!topic || name === topic)) this.#topics.delete(name)
+    if (topic) this.#dropTopic(topic, n)
+    else this.#dropAll(n)
+    if (isNews) this.#tellEnd(topic)
+  }
+
+  // dropAll drops all events, and the snapshots from before event n.
+  #dropAll(n) {
     this.events = []
     this.#pending = new PendingOffsets()
-    this.#snapshots = [{ event: 0, state: nothing }]
-    this.live = structuredClone(nothing)
-    this.seek(null)
+    this.#snapshots = [{ event: 0, state: nothing }, ...this.#snapshots.filter(s => s.event >= n)]
+    forgetWriters('')
+  }
+
+  // dropTopic drops the events of a topic and of the requests to it alone, and removes it from the snapshots from before event n.
+  #dropTopic(name, n) {
+    const requests = Map.groupBy(this.events.filter(e => e.topic && e.client_port), requestKey)
+    const isOwn = e => e.topic ? e.topic === name : e.client_port && requests.get(requestKey(e))?.every(other => other.topic === name)
+    this.events = this.events.filter(e => !isOwn(e))
+    for (const s of this.#snapshots) if (s.event < n) removeTopic(s.state, name)
+    forgetWriters(name)
+  }
+
+  #tellEnd(topic) {
+    for (const map of [this.counts, this.#ages]) topic ? map.delete(topic) : map.clear()
+    if (!topic) this.seek(null)
+    for (const listener of this.#endListeners) listener(topic)
   }
 
   // save returns data for restore, in at most the given number of characters. If not everything fits, it keeps one snapshot and the

@@ -14,10 +14,11 @@ let stopRecords = null
 export const showsStart = () => !isSaved() && (selectsNothing() || new URLSearchParams(location.hash.slice(1)).get('view') === 'start')
 
 // chooseFirstView adds the view of records to an address that selects nothing, if the user has topics.
-// Later topics never change the view. The playground starts empty.
+// While no broker runs, it adds the view that can start one. Later topics never change the view. The playground starts empty.
 export async function chooseFirstView() {
   if (!selectsNothing() || document.documentElement.dataset.broker || isSaved()) return
-  const { topics } = await ask('GET', 'api/overview').catch(() => ({})) // the header reports a server that fails
+  const { topics, status } = await ask('GET', 'api/overview').catch(error => error) // the header reports a server that fails
+  if (status === 503 && selectsNothing()) history.replaceState(history.state, '', '#view=logs')
   if (topics?.some(isUserTopic) && selectsNothing()) history.replaceState(history.state, '', href({}))
 }
 

@@ -4,6 +4,7 @@
 
 /**
  * @typedef {object} State
+ * @property {string} run
  * @property {number} event
  * @property {number} [last_event]
  * @property {string} at
@@ -12,6 +13,8 @@
  * @property {string} command
  * @property {boolean} read_only
  * @property {boolean} faults
+ * @property {boolean} commands
+ * @property {boolean} [stale]
  * @property {boolean} records
  * @property {boolean} live
  * @property {Node[]} nodes
@@ -94,6 +97,7 @@
  * @property {string} address
  * @property {boolean} controller
  * @property {string} state
+ * @property {boolean} [starting]
  * @property {string} [rack]
  * @property {string} [console]
  */
@@ -101,8 +105,10 @@
 /**
  * @typedef {object} Topic
  * @property {string} name
+ * @property {string} [id]
  * @property {boolean} internal
  * @property {Partition[]} partitions
+ * @property {number} [omitted]
  */
 
 /**

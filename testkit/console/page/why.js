@@ -5,6 +5,9 @@ import { inLocalTime } from './times.js'
 const answers = new Map() // by item
 const maxAnswers = 200
 
+// forgetAnswers empties the cache. Offsets and event numbers are used again after a deletion or a restart.
+export const forgetAnswers = () => answers.clear()
+
 // why returns the server's answer to a question about an item, or null until there is one. It sends a new request when the question or
 // known changes, and returns the previous answer until the new one arrives.
 export function why(store, thing, question, known = '') {

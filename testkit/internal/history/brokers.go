@@ -28,7 +28,7 @@ func (h *History) findBrokers() {
 				h.brokers.clears = append(h.brokers.clears, e)
 			case isCleared(e):
 				h.brokers.cleared = append(h.brokers.cleared, e)
-			case !movesClock(e):
+			case !movesClock(e) && !e.Deletes(e.Topic):
 				h.brokers.states = append(h.brokers.states, e)
 			}
 		case event.Request, event.Append, event.Advance:

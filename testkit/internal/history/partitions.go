@@ -79,7 +79,7 @@ func (h *History) findPartitions() {
 		if e.Kind == event.Request && e.API == kmsg.DeleteTopics.Int16() || IsReset(e.Event) {
 			deletion = e
 		}
-		if e.Topic == "" {
+		if e.Topic == "" || e.Deletes(e.Topic) {
 			continue
 		}
 		p := h.Partition(e.PartitionID())

@@ -2,8 +2,11 @@ package local
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,6 +33,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	}
 	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
+	config.Brokers = c.consoleNodes
 	config.Wait = await.Handler(config.Client, config.Events, &c.rules)
 	explain.Attach(&config)
 	if c.IsStrict() {
@@ -40,6 +44,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	var breaks proxy.Inside
 	if c.proxy != nil {
 		config.Faults, breaks = c.proxy.Handler(), c.Brokers
+		config.RulesVersion = c.rulesVersion
 		if c.IsStrict() {
 			config.Faults = c.withReadyCoordinators(config.Faults)
 		}
@@ -67,6 +72,25 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	return console.New(config)
 }
 
+// consoleNodes returns the brokers as the console shows them.
+func (c *Cluster) consoleNodes() (all []console.Node) {
+	for _, n := range c.Nodes {
+		state := cmp.Or(inside{Brokers: c.Brokers}.State(n.ID), "up")
+		process, _ := c.Brokers.Process(n.ID)
+		all = append(all, console.Node{ID: n.ID, Address: n.Bootstrap(), State: state, Starting: state == "down" && process == Starting})
+	}
+	return all
+}
+
+// rulesVersion implements console.Config.RulesVersion.
+func (c *Cluster) rulesVersion() string {
+	var version strings.Builder
+	for _, r := range c.rules.List() {
+		fmt.Fprintln(&version, r.ID, r.Hits, r.Lasting)
+	}
+	return version.String()
+}
+
 // allHealthy reports whether no broker is down, paused or isolated.
 func (c *Cluster) allHealthy() bool {
 	for _, n := range c.Nodes {
@@ -84,6 +108,21 @@ type inside struct {
 }
 
 var _ console.Inside = inside{}
+
+// State returns the state of a broker. One that cannot start because it reaches no other counts as
+// isolated, since that is the fault to end.
+func (i inside) State(node int32) string {
+	if process, _ := i.Process(node); process != Starting || len(i.Nodes()) == 1 {
+		return i.Brokers.State(node)
+	}
+	links := i.Links()
+	for _, other := range i.Nodes() {
+		if other != node && !slices.Contains(links, fmt.Sprintf("%d->%d cut", node, other)) {
+			return i.Brokers.State(node)
+		}
+	}
+	return "isolated"
+}
 
 // Address returns the address of the fault proxy in front of a broker, or "" if there is no proxy.
 func (i inside) Address(node int32) string {

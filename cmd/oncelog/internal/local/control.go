@@ -68,7 +68,7 @@ func (c *Cluster) now() Now {
 	return now
 }
 
-// perform executes an Act: it kills, pauses, resumes, restarts, isolates or rejoins a broker, or cuts, slows or heals links.
+// perform executes an Act: it kills, pauses, resumes, starts, restarts, isolates or rejoins a broker, or cuts, slows or heals links.
 func (c *Cluster) perform(ctx context.Context, act Act) error {
 	link := func(do func(from, to int32) error) error {
 		if err := do(act.Node, act.Other); err != nil || act.OneWay {
@@ -93,6 +93,9 @@ func (c *Cluster) perform(ctx context.Context, act Act) error {
 		outages.Forget(fault.Pause, act.Node)
 		outages.Forget(fault.Kill, act.Node)
 		return c.restart(ctx, act.Node)
+	case "start":
+		outages.Forget(fault.Kill, act.Node)
+		return c.Brokers.Start(act.Node)
 	case "isolate":
 		return begin(fault.Isolate)
 	case "rejoin":
@@ -209,8 +212,13 @@ func (c *Cluster) Publish(url, token string) error {
 	return c.control.write()
 }
 
-// Update rewrites ControlFile with the current state of the cluster.
-func (c *Cluster) Update() error { return c.control.write() }
+// Update rewrites ControlFile with the current state of the cluster, if that is published.
+func (c *Cluster) Update() error {
+	if c.control == nil {
+		return nil
+	}
+	return c.control.write()
+}
 
 // write replaces the control file atomically with the current state, because another process may be reading it. It does
 // nothing after close.

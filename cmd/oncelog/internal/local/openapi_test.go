@@ -93,7 +93,7 @@ var operations = []operation{
 	{"GET /api/history", "Returns who wrote a record, its duplicates, its transaction, and which groups have committed past it.",
 		"topic* partition* offset* copies", nil, explain.RecordHistory{}, "/api/history?topic=orders&partition=0&offset=0", ""},
 	{"GET /api/events", "Returns what happens, as a stream or, with follow=false, as a JSON array.",
-		"after kind txid topic client group pid node follow", nil, stream, "", ""},
+		"after run kind txid topic client group pid node follow", nil, stream, "", ""},
 	{"GET /api/why", "Explains a record, an event or a request in words.", "about*", nil, []explain.Answer{},
 		"/api/why?about=orders:0@0", ""},
 	{"GET /api/problems", "Lists the problems that oncelog why finds, the worst first.", "since topic group client format overlapped",

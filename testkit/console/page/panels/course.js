@@ -133,7 +133,7 @@ export function draw(view, page) {
   if (facts) advance(facts, view.store)
   const done = current.step === lesson.steps.length
   if (done) note(lesson)
-  const hint = !done && hintOf(facts, view, page)
+  const hint = !done && hintOf(facts, view)
   if (hint && facts && changesIn(facts) > current.changes) current.said = '' // it may no longer be true when the hint goes
   return h('div', { class: 'lesson', 'data-key': lesson.id, 'data-lesson': lesson.id, 'data-done': done },
     !page.only && contents(lesson),
@@ -205,9 +205,9 @@ function step(s, i) {
 }
 
 // hintOf returns the hint for the present step, if there is one. A step is not judged while an action is under way.
-function hintOf(facts, view, page) {
+function hintOf(facts, view) {
   const { lesson, step, error } = current
-  if (!facts) return error || !current.topic && beforeLesson(failedOf(view.store.live, page.rules))
+  if (!facts) return error || !current.topic && beforeLesson(failedOf(view.store.live))
   return lesson.hint?.(facts) || !facts.isBusy && lesson.steps[step].hint?.(facts)
 }
 

@@ -49,7 +49,7 @@ export const actions = {
 
 // askOfRule sends a request that ends faults of a rule. It is no error if the rule has gone, and its faults with it: the page still
 // shows its buttons after the first half of a double click, or if somebody else has removed it.
-async function askOfRule(method, path) {
+export async function askOfRule(method, path) {
   try {
     await ask(method, `api/faults/${path}`)
   } catch (error) {

@@ -146,7 +146,7 @@ function briefOfTopic(view, topic) {
  * @param {Topic} topic
  * @returns {Brief}
  */
-function countOf({ store, state }, topic) {
+function countOf({ store }, topic) {
   const { partitions } = topic
   const offsets = sum(partitions, p => p.leo - p.start)
   /** @type {(n: number) => Brief} */
@@ -154,7 +154,7 @@ function countOf({ store, state }, topic) {
   const counted = store.counts.get(topic.name)
   const isCurrent = counted?.partitions === partitions.length && counted.records === offsets
   if (isCurrent && counted.count >= 0) return exactly(counted.count)
-  if (!isCurrent && mayBeCut(state, topic)) return { text: 'unknown', tone: 'note', title: 'Not all partitions are shown.' }
+  if (!isCurrent && topic.omitted) return { text: 'unknown', tone: 'note', title: 'Not all partitions are shown.' }
   const hasAllBatches = partitions.every(p => (p.batches[0]?.base ?? p.leo) <= p.start)
   const awaitsCount = store.live.live && !topic.internal && !isCurrent
   if (offsets === 0 || (hasAllBatches && awaitsCount)) {
@@ -162,16 +162,6 @@ function countOf({ store, state }, topic) {
   }
   return { text: `≤\u202f${offsets.toLocaleString('en-US')}`, tone: 'soft', title: 'Records, counted by their offsets' }
 }
-
-/**
- * mayBeCut reports whether the server's limit on partitions may have left out some of a topic's. It takes the user's topics first, in
- * the order of their names.
- * @param {State} state
- * @param {Topic} topic
- */
-const mayBeCut = ({ warnings, topics }, { name, internal }) =>
-  warnings?.some(text => text.includes('partitions are not shown')) &&
-  (internal || !topics.some(t => !t.internal && t.name > name && t.partitions.length > 0))
 
 /**
  * briefOfGroup says whether a group is rebalancing, or else how many members it has. Only the view of records has its lag.

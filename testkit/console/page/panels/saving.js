@@ -35,9 +35,11 @@ export const actions = {
   },
 }
 
+// canSave reports whether the page has events to save.
+export const canSave = ({ live, loaded }) => loaded && live.live && !live.saved
+
 export function draw(view) {
-  const { live, loaded } = view.store
-  if (!loaded || !live.live || live.saved) return null
+  if (!canSave(view.store)) return null
   return h('button', { type: 'button', 'data-do': 'save', 'aria-disabled': saving, title: 'Download this session as one HTML file, with its events. It needs no server.' }, saving ? 'Saving…' : 'Save')
 }
 
@@ -49,7 +51,13 @@ async function sessionOf(page, store, now) {
   const run = page.played
   const { kept, cut } = store.save(maxSize)
   const live = { ...kept.live, saved: now.toISOString(), read_only: true, faults: false, records: false }
-  return { saved: stamp(now), cut, store: { ...kept, live }, why: await answersOn(newest(store)), demo: run?.steps.length ? { about: run.demo, steps: run.steps } : null }
+  return { saved: stamp(now), cut, store: { ...kept, live }, why: await answersOn(newest(store)), demo: run?.steps.length ? { about: run.demo, steps: stepsOf(run) } : null }
+}
+
+// stepsOf returns the steps of a demo for the file. Those of a demo that is still playing end with a step that says so.
+function stepsOf({ steps, ended, demo }) {
+  if (ended || steps.filter(step => step.result).length === demo.scene_count) return steps
+  return [...steps, { kind: 'failed', stopped: true, what: 'The session was saved while the demo was playing.', time: steps.at(-1).time }]
 }
 
 // newest returns a view of the present, even while the user looks at the past.

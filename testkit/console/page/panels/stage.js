@@ -9,6 +9,7 @@ import { option } from './demos.js'
 import { ending, failure, occupied } from './ending.js'
 import { fates } from './fates.js'
 import { picture } from './picture.js'
+import { canSave } from './saving.js'
 
 /** @import { View } from '../view.js' */
 /** @import { Demo, Run } from '../run.js' */
@@ -37,7 +38,7 @@ export function stage(view, layout, { rules = [], next } = {}) {
   return h(
     'div',
     { class: 'headline', ...facts },
-    bar(run, next),
+    bar(run, next, canSave(view.store)),
     heading
       ? h('div', { class: 'ending', 'data-key': 'ending', tabindex: 0, role: 'status' }, h('div', {}, h('h2', {}, heading), body))
       : h('div', { class: 'act', 'data-key': 'act' }, title(run), sentence(run), scenery(view, layout, rules)),
@@ -53,9 +54,10 @@ const button = (action, text, more) => h('button', { type: 'button', 'data-do': 
 
 /**
  * @param {Run} run
- * @param {Demo} [next]
+ * @param {Demo | undefined} next
+ * @param {boolean} saves
  */
-function bar(run, next) {
+function bar(run, next, saves) {
   const playing = [
     button('pause', run.paused ? 'Play' : 'Pause', { 'data-key': 'pause' }),
     button('forward', 'Next →', { class: 'main', title: 'Right arrow' }),
@@ -72,15 +74,18 @@ function bar(run, next) {
         button('back', '← Back', { title: 'Left arrow', 'aria-disabled': run.shown <= 1 }),
         run.done ? over : playing,
         h('button', { type: 'button', popovertarget: 'demo-menu', 'aria-label': 'More', title: 'More', 'data-key': 'more' }, '⋯'),
-        menu(run),
+        menu(run, saves),
       ],
       button('leave', '✕', { 'aria-label': 'Close the demo', title: 'Close the demo' }),
     ),
   )
 }
 
-/** @param {Run} run */
-function menu(run) {
+/**
+ * @param {Run} run
+ * @param {boolean} saves
+ */
+function menu(run, saves) {
   const closing = { popovertarget: 'demo-menu', popovertargetaction: 'hide' }
   const pace = h(
     'p',
@@ -97,6 +102,7 @@ function menu(run) {
     option('fast', 'Next run without pauses'),
     button('again', 'Run again', closing),
     button('unfold', 'All panels', closing),
+    saves && button('save', 'Save', closing),
   )
 }
 

@@ -3,6 +3,7 @@ import { isInternal } from '../demotopics.js'
 import { h } from '../dom.js'
 import { brokersUp } from '../failure.js'
 import { bootstrap, command, reach } from '../reach.js'
+import { endButton, stateOf } from './cluster.js'
 
 // status draws the cluster's status. In the playground, the header already shows the number of brokers, and their addresses are
 // unusable.
@@ -28,8 +29,16 @@ export function offered(view, rules) {
   ]
 }
 
+// wayBack lists the brokers while none responds, each with the button that ends its fault.
+const wayBack = view => [
+  h('p', { class: 'bad' }, 'No broker responds.'),
+  view.state.nodes.map(node =>
+    h('p', { 'data-key': node.id }, `Broker ${node.id}: ${stateOf(view, node)} `, endButton(view.store, node))),
+]
+
 // welcome explains the page and the first steps, until the first record is written.
 export function welcome(view, page) {
+  if (view.store.live.stale && view.store.at === null) return wayBack(view)
   const reached = reach(view.store)
   const written = view.state.topics.some(t => !isInternal(t) && t.partitions.some(p => p.leo > 0))
   if (!view.store.loaded || reached === 'nobody' || written || view.exchanges().length > 0) return null
