@@ -133,6 +133,15 @@ func (c *Coordinator) deleteGroup(ctx context.Context, id string) error {
 	if err := s.deleteAllStates(ctx, id); err != nil {
 		return err
 	}
+	// The tombstone spares a group with a pending member id, which is right only for an id that is issued from now on.
+	err = s.shard.View(ctx, func(v *view) {
+		if g := v.groups[id]; g != nil && g.checkDelete() == nil {
+			clear(g.pendingJoin)
+		}
+	})
+	if err != nil {
+		return err
+	}
 	all := sweep{removes: func(offsetGroup, partition, committed) bool { return true }}
 	found := false
 	err = s.removeFrom(ctx, id, func(v *view, g offsetGroup) ([]record.Record, bool, error) {

@@ -72,6 +72,36 @@ func TestMemberJoinsDuringADeletion(t *testing.T) {
 	})
 }
 
+// A member id that was issued before a deletion is deleted with its group.
+func TestUnusedMemberIDKeepsNoDeletedGroup(t *testing.T) {
+	for _, stored := range []bool{false, true} {
+		bubble(t, Config{}, func(w *world) {
+			if stored {
+				want(t, "standalone commit", w.client().commit(0, 7), nil)
+			}
+			a := w.client()
+			want(t, "first JoinGroup", a.joinOnce(), kerr.MemberIDRequired)
+			want(t, "delete", w.deleteG(), nil)
+			if got := w.list(nil, nil); len(got) > 0 {
+				t.Errorf("groups: %v, want none", got)
+			}
+			w.wantState(Dead, 0)
+			want(t, "second delete", w.deleteG(), kerr.GroupIDNotFound)
+			want(t, "JoinGroup with that id", a.joinOnce(), kerr.UnknownMemberID)
+		})
+	}
+}
+
+func TestRefusedDeletionKeepsAMemberID(t *testing.T) {
+	bubble(t, Config{}, func(w *world) {
+		a, b := w.client(), w.client()
+		w.stable(a)
+		want(t, "first JoinGroup", b.joinOnce(), kerr.MemberIDRequired)
+		want(t, "delete", w.deleteG(), kerr.NonEmptyGroup)
+		w.join(b, a)
+	})
+}
+
 // An offset that is committed after the sweep has selected the old one for expiry stays.
 func TestCommitOvertakesTheExpiry(t *testing.T) {
 	bubble(t, Config{OffsetsRetention: time.Minute, OffsetsRetentionCheckInterval: time.Hour}, func(w *world) {
