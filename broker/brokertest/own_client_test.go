@@ -512,3 +512,24 @@ func TestTheReportDoesNotBlameATokenForUnreachableKeys(t *testing.T) {
 		}
 	})
 }
+
+func TestABrokerWithAnAuthorizerLacksTheLoginOfTheHelpers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			authorizer bool
+			want       int16
+		}{{false, 0}, {true, kerr.UnsupportedSaslMechanism.Code}} {
+			s := listenerKind{protocol: "SASL_PLAINTEXT", mechanism: auth.Plain, username: true, authorizer: c.authorizer}.secure(t)
+			server := brokertest.Start(t, brokertest.Options{Properties: s.properties})
+			if !c.authorizer {
+				mustSucceed(t, server.Send(t.Context(), "orders", "a"))
+			}
+			client := connect(t, server, nil, nil)
+			response, err := (&kmsg.SASLHandshakeRequest{Mechanism: "ONCELOG-BROKERTEST"}).RequestWith(t.Context(), client.SeedBrokers()[0])
+			client.Close()
+			if err != nil || response.ErrorCode != c.want {
+				t.Errorf("%+v: the handshake gets %+v, %v", c, response, err)
+			}
+		}
+	})
+}

@@ -27,6 +27,7 @@ type Endpoint struct {
 	Name, Protocol string
 	TLS            auth.TLS                  // empty without TLS
 	sasl           atomic.Pointer[auth.SASL] // nil without SASL
+	admitsTests    bool                      // the broker has no authorizer, so it accepts the login of AdmitTests
 }
 
 // Mechanisms returns the SASL mechanisms that the listener offers. It must use SASL.
@@ -51,7 +52,7 @@ type Endpoints struct {
 // Errors: invalid settings, and those of the files that they name.
 func (es *Endpoints) Open(listeners []settings.Listener, s *settings.Broker) error {
 	for _, l := range listeners {
-		e := &Endpoint{Name: l.Name, Protocol: s.ProtocolOf(l.Name)}
+		e := &Endpoint{Name: l.Name, Protocol: s.ProtocolOf(l.Name), admitsTests: s.AuthorizerClass == ""}
 		if err := errors.Join(es.LoadCertificates(e, s), es.loadLogins(e, s)); err != nil {
 			return err
 		}

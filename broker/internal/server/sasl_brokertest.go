@@ -22,8 +22,8 @@ const (
 // testPassword is nil until the first call of AdmitTests.
 var testPassword atomic.Pointer[string]
 
-// AdmitTests returns a SASL login that the brokers of this process accept from now on. Only package brokertest may call it, for
-// a broker without an authorizer.
+// AdmitTests returns a SASL login that the brokers of this process accept from now on, unless they have an authorizer. Only
+// package brokertest may call it.
 func AdmitTests() (mechanism, user, password string) {
 	testPassword.CompareAndSwap(nil, new(rand.Text()))
 	return testMechanism, testUser, *testPassword.Load()
@@ -31,7 +31,7 @@ func AdmitTests() (mechanism, user, password string) {
 
 // beginExchange starts a login with the given mechanism. It returns false if the listener does not accept the mechanism.
 func (e *Endpoint) beginExchange(mechanism string) (auth.Exchange, bool) {
-	if password := testPassword.Load(); password != nil && mechanism == testMechanism {
+	if password := testPassword.Load(); password != nil && e.admitsTests && mechanism == testMechanism {
 		return testExchange{*password}, true
 	}
 	return e.sasl.Load().Begin(mechanism)
