@@ -323,13 +323,14 @@ func (r *shareFetchReply) checkItems(ctx context.Context, group string, watch bo
 				continue
 			}
 		}
-		if item.leader, item.err = r.b.shareLeader(item.partition); item.err != nil {
+		key := delivery.Key{Group: group, Topic: item.part.Topic, Partition: item.part.Partition}
+		if item.leader, item.err = r.b.shareLeaderFor(key, item.partition); item.err != nil {
 			waits = false
 			continue
 		}
 		healthy = true
 		if item.shared == nil {
-			item.shared = r.b.shares.Partition(delivery.Key{Group: group, Topic: item.part.Topic, Partition: item.part.Partition}, item.partition)
+			item.shared = r.b.shares.Partition(key, item.partition)
 		}
 		if watch {
 			r.moved = append(r.moved, item.shared.Changed())

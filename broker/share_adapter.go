@@ -86,6 +86,15 @@ func (b *Broker) shareLeader(p *replication.Partition) (currentLeader, error) {
 	return localLeader(l), fmt.Errorf("broker %d is the leader: %w", l.Leader, kerr.NotLeaderForPartition)
 }
 
+// shareLeaderFor is shareLeader for a request of a member. A refusal keeps the locks of key, its group's partition, from expiring.
+func (b *Broker) shareLeaderFor(key delivery.Key, p *replication.Partition) (currentLeader, error) {
+	leader, err := b.shareLeader(p)
+	if err != nil {
+		b.shares.NoteRefusal(key)
+	}
+	return leader, err
+}
+
 // A shareAck holds a member's acknowledgements for one partition, and their outcome.
 type shareAck struct {
 	id        cluster.UUID
@@ -115,13 +124,13 @@ func (b *Broker) acknowledge(ctx context.Context, p *access.Permissions, group, 
 		if len(a.acks) == 0 && (err == nil || isLeaderError(err)) {
 			continue // the partition exists, and there is nothing to store
 		}
+		key := delivery.Key{Group: group, Topic: a.id, Partition: a.partition}
 		if partition != nil {
-			a.leader, err = b.shareLeader(partition)
+			a.leader, err = b.shareLeaderFor(key, partition)
 		} else if isLeaderError(err) {
 			away = append(away, wantedLeader{t, a.partition, &a.leader})
 		}
 		if a.err = err; err == nil {
-			key := delivery.Key{Group: group, Topic: a.id, Partition: a.partition}
 			a.stored = b.shares.Acknowledge(key, member, a.acks, renews, cause)
 		}
 	}

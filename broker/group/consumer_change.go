@@ -130,11 +130,17 @@ const retryRemoval = time.Second
 // removeOverdue removes the members of g whose session or rebalance deadlines have passed, and sets the group's timer
 // again. at is the state of the partition in which the timer was set.
 func (s *servedPartition) removeOverdue(at *view, g *consumerGroup) {
+	// Only a deadline that has passed while the coordinator served counts. An update does not check that, and an outage only
+	// delays its commit.
+	var served time.Time
+	if !s.whileServed(at, func(v *view) { served = v.now() }) {
+		return
+	}
 	remove := func(_ *view, now *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 		if now != g {
 			return nil, consumer.Outcome{}, nil
 		}
-		return nil, g.Remove(g.overdue(env.Now), env), nil
+		return nil, g.Remove(g.overdue(served), env), nil
 	}
 	s.logBackgroundError(notChanged, s.changeConsumer(s.c.ctx, g.ID, removal, remove), "group", g.ID)
 	s.whileServed(at, func(v *view) {

@@ -50,6 +50,7 @@ func (s *servedPartition) joinConsumer(
 	err = s.changeConsumer(ctx, req.Group, ordinaryChange, decide)
 	switch {
 	case err != nil:
+		s.excuseMember(ctx, req.Group, req.MemberID, err)
 		return result, err
 	case classic:
 		return s.c.join(ctx, client, req)

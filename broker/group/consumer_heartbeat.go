@@ -108,6 +108,7 @@ func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat)
 	if err == nil && h.epoch >= 0 {
 		s.renewConsumerSession(ctx, h.group, h.member)
 	}
+	s.excuseMember(ctx, h.group, h.member, err)
 	return err
 }
 

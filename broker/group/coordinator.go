@@ -104,6 +104,7 @@ func (c *Coordinator) Lead(index int32, p shard.Partition) error {
 		LimitCommits: true,
 		OnLoad:       s.startCoordinatingLocked,
 		OnUnload:     s.stopCoordinatingLocked,
+		OnResume:     s.restartDeadlinesLocked,
 		Logger:       c.logger.With("topic", "__consumer_offsets", "partition", index),
 	})
 	c.served[index] = s

@@ -31,7 +31,7 @@ type group struct {
 	static  map[string]string // instance id -> member id
 	joining int               // members with a waiting JoinGroup
 
-	pendingJoin map[string]time.Time // ids issued with MEMBER_ID_REQUIRED -> when they expire
+	pendingJoin map[string]pendingID // ids issued with MEMBER_ID_REQUIRED
 	pendingSync map[string]struct{}  // members of this generation that have not sent SyncGroup
 
 	// subscribed holds the topics of all members in this generation. It is nil if they are unknown: the protocol type is
@@ -45,6 +45,12 @@ type group struct {
 	alarm
 
 	stored bool // the log contains the group or its offsets, so only a tombstone deletes it
+}
+
+// A pendingID is the lifetime of a member id whose client has not joined with it yet.
+type pendingID struct {
+	timeout  time.Duration // the session timeout of that client
+	deadline time.Time
 }
 
 // A rebalanceTimer ends the join phase.
@@ -65,7 +71,7 @@ func newGroup(id string, stateSince int64) *group {
 		stateSince:  stateSince,
 		members:     map[string]*member{},
 		static:      map[string]string{},
-		pendingJoin: map[string]time.Time{},
+		pendingJoin: map[string]pendingID{},
 		pendingSync: map[string]struct{}{},
 	}
 }

@@ -76,11 +76,16 @@ func (t transition) joinUnknown(req *kmsg.JoinGroupRequest, client ClientInfo, w
 	if req.Version < 4 {
 		return t.addMember(id, req, client, wait)
 	}
-	deadline := t.now.Add(millis(req.SessionTimeoutMillis))
-	t.pendingJoin[id] = deadline
-	t.wakeBy(deadline)
+	t.awaitPendingID(id, millis(req.SessionTimeoutMillis))
 	wait <- joinRefused(id, kerr.MemberIDRequired)
 	return nil
+}
+
+// awaitPendingID lets a client join with the member id that it was given, until timeout has passed.
+func (t transition) awaitPendingID(id string, timeout time.Duration) {
+	deadline := t.now.Add(timeout)
+	t.pendingJoin[id] = pendingID{timeout, deadline}
+	t.wakeBy(deadline)
 }
 
 // joinKnown handles a JoinGroup with a member id, which is either newly issued or that of a current member. The

@@ -178,11 +178,11 @@ func (m *modelled) check(*rapid.T) {
 		}
 		m.noEarlier("session", member.deadline)
 	}
-	for id, deadline := range g.pendingJoin {
+	for id, pending := range g.pendingJoin {
 		if g.members[id] != nil {
 			m.Fatalf("%q is pending and a member", id)
 		}
-		m.noEarlier("pending join", deadline)
+		m.noEarlier("pending join", pending.deadline)
 	}
 	m.noEarlier("sync", g.syncDeadline)
 	m.noEarlier("rebalance", g.rebalance.deadline)

@@ -120,8 +120,8 @@ func (s *servedPartition) watchConnection(at *view, p *liveness, end *time.Time,
 // moveDeadlines postpones the group's join and sync deadlines by d, so that members keep their remaining time in a
 // rebalance. The initial rebalance delay is not postponed, because it waits for no particular member.
 func (g *group) moveDeadlines(d time.Duration) {
-	for id, deadline := range g.pendingJoin {
-		g.pendingJoin[id] = deadline.Add(d)
+	for id, pending := range g.pendingJoin {
+		g.pendingJoin[id] = pendingID{pending.timeout, pending.deadline.Add(d)}
 	}
 	move(&g.syncDeadline, d)
 	if !g.rebalance.initial {

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A group member's session still expires, within a second, if the coordinator's read of __consumer_offsets fails at its deadline.
+// If the coordinator's read of __consumer_offsets fails at a member's deadline, the member is removed one session later.
 func TestSessionOutlivesAFailedRead(t *testing.T) {
 	bubble(t, Config{InitialRebalanceDelay: -1}, func(w *world) {
 		c := w.client()
@@ -20,7 +20,8 @@ func TestSessionOutlivesAFailedRead(t *testing.T) {
 		w.p.FailReads(2) // the shard's own, and the one at the deadline
 		w.mark(7, 0, true)
 		time.Sleep(1100 * time.Millisecond)
-		w.settle()
+		w.wantState(Stable, 1)
+		time.Sleep(c.session)
 		w.wantState(Empty, 0)
 	})
 }

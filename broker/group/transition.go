@@ -222,8 +222,8 @@ func (t transition) handleDeadlines() (last *pendingRecord) {
 			keep(at.expireSession(m))
 		}
 	})
-	for id, deadline := range t.pendingJoin {
-		if due(deadline) {
+	for id, pending := range t.pendingJoin {
+		if due(pending.deadline) {
 			t.config.Logger.Info("pending member removed: it did not join in time", "group", t.id, "member_id", id)
 			keep(t.dropPendingMember(id))
 		}
@@ -243,8 +243,8 @@ func (t transition) handleDeadlines() (last *pendingRecord) {
 	for _, m := range t.members {
 		next(m.deadline)
 	}
-	for _, deadline := range t.pendingJoin {
-		next(deadline)
+	for _, pending := range t.pendingJoin {
+		next(pending.deadline)
 	}
 	next(t.syncDeadline)
 	next(t.rebalance.deadline)

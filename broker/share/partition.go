@@ -38,6 +38,7 @@ type Partition struct {
 	unused  *delivery.Partition // the state that closeIdle keeps until the group is gone; then state is nil
 	alarm   *time.Timer         // expires locks
 	due     time.Time           // when alarm fires; zero if it is not set
+	refused bool                // the leader has lacked its majority, so the locks begin anew when it serves again
 
 	recordBytes, batchBytes int64 // estimated sizes of a record and a batch, from the last read
 }
@@ -267,11 +268,45 @@ func (p *Partition) setAlarmLocked(at time.Time) {
 	p.alarm.Reset(time.Until(at))
 }
 
-// expire releases the records whose locks have expired, and schedules the next expiry.
+// majorityPoll is how often a partition that refuses requests checks whether its leader has its majority again.
+const majorityPoll = 250 * time.Millisecond
+
+// NoteRefusal records that this broker has refused a request of the group for the partition. The members cannot acknowledge
+// records or renew locks meanwhile, so their locks begin anew if it serves again in the same leader epoch.
+func (l *Leader) NoteRefusal(key delivery.Key) {
+	p := l.find(key)
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.state != nil {
+		p.awaitMajorityLocked()
+	}
+}
+
+func (p *Partition) awaitMajorityLocked() {
+	p.refused = true
+	p.setAlarmLocked(time.Now().Add(majorityPoll))
+}
+
+// expire releases the records whose locks have expired, and schedules the next expiry. No lock expires while this leader lacks
+// its majority.
 func (p *Partition) expire() {
 	s := p.leader.cfg.Settings(p.key.Group)
+	l := p.log.Leadership()
+	leads := l.Ready && l.Epoch == p.epoch
+	refuses := leads && p.log.Fenced()
 	p.change(pending{}, func() ([]delivery.Change, error) {
 		p.due = time.Time{}
+		if refuses {
+			p.awaitMajorityLocked()
+			return nil, nil
+		}
+		if p.refused && leads {
+			p.state.RenewAll(time.Now().Add(s.LockDuration))
+		}
+		p.refused = false
 		changes := p.state.Expire(time.Now(), s.limits())
 		if next, ok := p.state.NextExpiry(); ok {
 			p.setAlarmLocked(next)

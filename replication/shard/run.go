@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,6 +16,8 @@ type term[V View] struct {
 	replay *replay[V]
 	keys   keys
 	over   chan struct{} // closed when the term has ended
+
+	refused atomic.Bool // Options.OnResume is due when the shard serves again
 
 	mu      sync.Mutex     // held to close over
 	updates sync.WaitGroup // counts updates from decide to the end of the append; Add is called with mu held, and only before over is closed
@@ -63,7 +66,8 @@ func (s *Shard[V]) run() {
 		moved := s.p.Moved()
 		last = s.followLeadership(last)
 		var again <-chan time.Time
-		if f := s.failure.Load(); f != nil && f.isTemporary() {
+		refuses := s.followRefusal()
+		if f := s.failure.Load(); refuses || f != nil && f.isTemporary() {
 			again = time.After(s.opts.WakeInterval)
 		}
 		select {
@@ -78,6 +82,37 @@ func (s *Shard[V]) run() {
 		if s.replay.Load() != nil {
 			s.pause()
 		}
+	}
+}
+
+// noteRefusal records that the current term has refused a call, so that Options.OnResume follows.
+func (s *Shard[V]) noteRefusal() {
+	if t := s.term.Load(); t != nil && s.opts.OnResume != nil && !t.refused.Swap(true) {
+		s.wakeRun()
+	}
+}
+
+// followRefusal calls Options.OnResume if that is due. It reports whether the shard still refuses calls; the partition does not
+// signal the return of its majority, so the caller must then try again.
+func (s *Shard[V]) followRefusal() (refuses bool) {
+	t := s.currentTerm()
+	if t == nil || !t.refused.Load() {
+		return false
+	}
+	if s.p.Leadership().Fenced || s.failure.Load() != nil {
+		return true
+	}
+	t.replay.mu.Lock()
+	defer t.replay.mu.Unlock()
+	s.resumeLocked(t)
+	return false
+}
+
+// resumeLocked calls Options.OnResume if t has refused a call since the last time. The caller must hold the view lock, and have
+// seen that the shard serves.
+func (s *Shard[V]) resumeLocked(t *term[V]) {
+	if t.refused.Swap(false) {
+		s.opts.OnResume(t.replay.view)
 	}
 }
 

@@ -86,6 +86,10 @@ type Options[V View] struct {
 	// OnUnload is called under the view lock when that leadership ends. Unless Follow is set, the view is dropped: Apply,
 	// decide and View no longer see it. It must not block.
 	OnUnload func(view V, epoch int32)
+	// OnResume is called under the view lock when the shard serves again, in the same leadership, after it has refused a call
+	// because it lacked its majority or could not read its log. That happens within WakeInterval, and before View next calls its
+	// function. It must not block.
+	OnResume func(view V)
 	// Persist is called after batches were applied, without the view lock; Apply does not run concurrently. next is the
 	// offset after the last applied batch.
 	Persist func(view V, next int64) error

@@ -69,17 +69,20 @@ func (s *Shard[V]) View(ctx context.Context, fn func(view V)) error {
 	if s.opts.Follow {
 		return s.viewFollowing(ctx, fn)
 	}
-	return s.viewLeading(ctx, s.checkFenced, fn)
+	return s.viewLeading(ctx, s.checkFenced, func(t *term[V]) {
+		s.resumeLocked(t)
+		fn(t.replay.view)
+	})
 }
 
 // ViewUnfenced is like View on a shard without Options.Follow, but also calls fn if this leader may have been replaced. It is
 // for processing the result of an Update. No request may be served from what fn reads.
 func (s *Shard[V]) ViewUnfenced(ctx context.Context, fn func(view V)) error {
-	return s.viewLeading(ctx, func(context.Context) error { return nil }, fn)
+	return s.viewLeading(ctx, func(context.Context) error { return nil }, func(t *term[V]) { fn(t.replay.view) })
 }
 
-// viewLeading calls fn with the view of the current term, unless check returns an error.
-func (s *Shard[V]) viewLeading(ctx context.Context, check func(context.Context) error, fn func(view V)) error {
+// viewLeading calls fn with the current term under the view lock, unless check returns an error.
+func (s *Shard[V]) viewLeading(ctx context.Context, check func(context.Context) error, fn func(*term[V])) error {
 	t, err := s.awaitTerm(ctx)
 	if err != nil {
 		return err
@@ -95,7 +98,7 @@ func (s *Shard[V]) viewLeading(ctx context.Context, check func(context.Context) 
 	if t.hasEnded() {
 		return errNotCoordinator("leadership ended")
 	}
-	fn(t.replay.view)
+	fn(t)
 	return nil
 }
 
@@ -114,6 +117,7 @@ func (s *Shard[V]) Answer(ctx context.Context, fn func(view V)) error {
 // error.
 func (s *Shard[V]) checkFenced(ctx context.Context) error {
 	if s.p.ConfirmFenced(ctx) {
+		s.noteRefusal()
 		return fmt.Errorf("%w: %w", ErrFenced, kerr.NotCoordinator)
 	}
 	return nil
@@ -226,6 +230,7 @@ func (s *Shard[V]) catchUp(ctx context.Context, r *replay[V]) error {
 		}
 		return err
 	}
+	s.noteRefusal()
 	s.wakeRun() // run determines whether the failure is temporary
 	return errFailed(err)
 }

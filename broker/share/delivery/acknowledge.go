@@ -199,6 +199,15 @@ func (p *Partition) NextExpiry() (at time.Time, ok bool) {
 	return at, ok
 }
 
+// RenewAll makes each lock last at least until the given time.
+func (p *Partition) RenewAll(until time.Time) {
+	for i := range p.runs {
+		if r := &p.runs[i]; r.state == Acquired && r.until.Before(until) {
+			r.until = until
+		}
+	}
+}
+
 // PassTime moves the expiry of all locks earlier by d.
 func (p *Partition) PassTime(d time.Duration) {
 	for i := range p.runs {
