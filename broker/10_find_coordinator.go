@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -41,11 +44,13 @@ func (b *Broker) findCoordinator(ctx context.Context, req *kmsg.FindCoordinatorR
 	if req.Version < 4 {
 		keys = []string{req.CoordinatorKey}
 	}
-	search := coordinatorSearch{b: b, req: req, found: map[int32]foundCoordinator{}}
-	for _, key := range keys {
-		result := kmsg.NewFindCoordinatorResponseCoordinator()
-		result.Key, result.NodeID, result.Port = key, -1, -1
-		err := search.coordinatorOf(ctx, key, &result)
+	for i, found := range b.findCoordinators(ctx, req, keys) {
+		result, err := kmsg.NewFindCoordinatorResponseCoordinator(), found.err
+		result.Key, result.NodeID, result.Port = keys[i], -1, -1
+		if err == nil {
+			result.NodeID = found.node.ID
+			result.Host, result.Port = b.addressFor(ctx, found.node)
+		}
 		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 		if err == nil {
 			result.ErrorMessage = new("")
@@ -63,89 +68,120 @@ func (b *Broker) findCoordinator(ctx context.Context, req *kmsg.FindCoordinatorR
 	return nil
 }
 
-// A coordinatorSearch finds the coordinators for one request. Its keys share the result for each partition, so that the
-// waits in an outage do not grow with their number.
-type coordinatorSearch struct {
-	b        *Broker
-	req      *kmsg.FindCoordinatorRequest
-	found    map[int32]foundCoordinator // by partition of the internal topic
-	deadline time.Time                  // of the calls to coordinators; zero before the first
-}
-
 type foundCoordinator struct {
 	node *cluster.Broker
 	err  error
 }
 
-// coordinatorOf stores in result the id and address of the coordinator for key, which is the leader of the key's
-// partition in an internal topic. It checks permissions and creates that topic if necessary.
-func (s *coordinatorSearch) coordinatorOf(ctx context.Context, key string, result *kmsg.FindCoordinatorResponseCoordinator) error {
-	b, req := s.b, s.req
+// findCoordinators returns the coordinator of each key, which is the leader of the key's partition in an internal topic. It
+// checks permissions and creates that topic if necessary.
+func (b *Broker) findCoordinators(ctx context.Context, req *kmsg.FindCoordinatorRequest, keys []string) []foundCoordinator {
+	results, partitions := make([]foundCoordinator, len(keys)), make([]int32, len(keys))
+	wanted := map[int32]coordinatorKey{} // one key for each partition
+	internal := sync.OnceValues(func() (*topic, error) { return b.coordinatorTopic(ctx, req.CoordinatorType) })
+	for i, key := range keys {
+		partitionOf, err := b.admitCoordinatorKey(ctx, req, key)
+		if err == nil {
+			_, err = internal()
+		}
+		if results[i].err = err; err == nil {
+			partitions[i] = partitionOf(key)
+			wanted[partitions[i]] = coordinatorKey{req.CoordinatorType, key}
+		}
+	}
+	if len(wanted) == 0 {
+		return results
+	}
+	t, _ := internal() // it has succeeded
+	leaders := b.servingLeaders(ctx, t, wanted)
+	for i := range results {
+		if results[i].err == nil {
+			results[i] = leaders[partitions[i]]
+		}
+	}
+	return results
+}
+
+// admitCoordinatorKey returns an error unless key is valid and the client may ask for its coordinator. partitionOf returns the
+// key's partition, once the internal topic exists.
+func (b *Broker) admitCoordinatorKey(
+	ctx context.Context, req *kmsg.FindCoordinatorRequest, key string,
+) (partitionOf func(key string) int32, err error) {
 	permissions := b.permissionsOf(ctx)
-	var missing error
-	var name string
-	var number func(string) int32
 	switch req.CoordinatorType {
 	case groupCoordinator:
-		missing = permissions.Require(acl.Describe, acl.Group, key)
-		name, number = offsetsTopic, b.groups.Partition
+		return b.groups.Partition, permissions.Require(acl.Describe, acl.Group, key)
 	case txnCoordinator:
-		missing = permissions.Require(acl.Describe, acl.TransactionalID, key)
-		name, number = txnTopic, b.txns.Partition
+		return b.txns.Partition, permissions.Require(acl.Describe, acl.TransactionalID, key)
 	case shareCoordinator:
 		if req.Version < 6 {
-			return kafkaerr.New(kerr.InvalidRequest, "share coordinators need version 6 of FindCoordinator, not %d", req.Version)
+			return nil, kafkaerr.New(kerr.InvalidRequest, "share coordinators need version 6 of FindCoordinator, not %d", req.Version)
 		}
 		id, err := parseShareKey(key)
-		missing = cmp.Or(permissions.RequireCluster(acl.ClusterAction), err)
-		name, number = shareTopic, func(string) int32 { return b.shareStates.Partition(id) }
-	default:
-		return kafkaerr.New(kerr.InvalidRequest, "there is no coordinator of type %d", req.CoordinatorType)
+		return func(string) int32 { return b.shareStates.Partition(id) }, cmp.Or(permissions.RequireCluster(acl.ClusterAction), err)
 	}
-	if missing != nil {
-		return missing
-	}
+	return nil, kafkaerr.New(kerr.InvalidRequest, "there is no coordinator of type %d", req.CoordinatorType)
+}
+
+// coordinatorTopic returns the internal topic of a kind of coordinator, which it creates if necessary.
+func (b *Broker) coordinatorTopic(ctx context.Context, kind int8) (*topic, error) {
+	name := [...]string{groupCoordinator: offsetsTopic, txnCoordinator: txnTopic, shareCoordinator: shareTopic}[kind]
 	if err := b.ensureInternal(ctx, name); err != nil {
-		return err
+		return nil, err
 	}
 	t, ok := b.topics.load().names[name]
 	if !ok {
-		return fmt.Errorf("topic %s was deleted: %w", name, kerr.CoordinatorNotAvailable)
+		return nil, fmt.Errorf("topic %s was deleted: %w", name, kerr.CoordinatorNotAvailable)
 	}
-	i := number(key)
-	found, isKnown := s.found[i]
-	if !isKnown {
-		found.node, found.err = s.servingLeader(ctx, t, i, key)
-		s.found[i] = found
+	return t, nil
+}
+
+// servingLeaders returns the leader of each wanted partition of the internal topic t, unless its coordinator refuses requests. It
+// waits for such leaders during the first awaitLeaderTime, because the broker may have just started, or a coordinator may be
+// handing over. The partitions share that time, so the wait does not grow with their number.
+func (b *Broker) servingLeaders(ctx context.Context, t *topic, wanted map[int32]coordinatorKey) map[int32]foundCoordinator {
+	ctx, cancel := context.WithTimeout(ctx, awaitLeaderTime+remoteStateTimeout) // the last leader must still be asked
+	defer cancel()
+	waiting, stop := context.WithTimeout(ctx, awaitLeaderTime)
+	defer stop()
+	return gather(maps.Keys(wanted), func(i int32) (foundCoordinator, bool) {
+		if int(i) >= len(t.partitions) || t.partitions[i] == nil && t.isHere(int(i), b.nodeID()) {
+			return foundCoordinator{err: fmt.Errorf("%s-%d is offline: %w", t.Name, i, kerr.CoordinatorNotAvailable)}, true
+		}
+		for {
+			awaitChange := watchLeader(t, i)
+			if node, err := b.servingLeader(ctx, t, i, wanted[i]); err == nil || waiting.Err() != nil || !awaitChange(waiting) {
+				return foundCoordinator{node, err}, true
+			}
+		}
+	})
+}
+
+// remoteLeaderPoll is the pause between two queries for the leader of a partition that has no usable replica here.
+const remoteLeaderPoll = 100 * time.Millisecond
+
+// watchLeader returns a function that blocks until the leader of partition i of t may have changed since this call. That function
+// returns false if its context is done first.
+func watchLeader(t *topic, i int32) (awaitChange func(context.Context) bool) {
+	if !t.isUsable(int(i)) {
+		return func(ctx context.Context) bool { return sleep.For(ctx, remoteLeaderPoll) }
 	}
-	if found.err == nil {
-		result.NodeID = found.node.ID
-		result.Host, result.Port = b.addressFor(ctx, found.node)
-	}
-	return found.err
+	p := t.partitions[i]
+	seen := p.Leadership()
+	return func(ctx context.Context) bool { return p.WaitChange(ctx, seen) == nil }
 }
 
 // servingLeader returns the leader of partition i of the internal topic t, unless its coordinator refuses requests for key.
 //
 // Errors: COORDINATOR_NOT_AVAILABLE.
-func (s *coordinatorSearch) servingLeader(ctx context.Context, t *topic, i int32, key string) (*cluster.Broker, error) {
-	b := s.b
-	if int(i) >= len(t.partitions) || t.partitions[i] == nil && t.isHere(int(i), b.nodeID()) {
-		return nil, fmt.Errorf("%s-%d is offline: %w", t.Name, i, kerr.CoordinatorNotAvailable)
-	}
-	if t.isUsable(int(i)) {
-		awaitLeader(ctx, t.partitions[i], awaitLeaderTime) // the broker may have just started
-	}
+func (b *Broker) servingLeader(ctx context.Context, t *topic, i int32, key coordinatorKey) (*cluster.Broker, error) {
 	node, ok := b.image().Broker(b.leaderOf(ctx, t, i))
 	if !ok {
 		return nil, fmt.Errorf("%s-%d has no leader: %w", t.Name, i, kerr.CoordinatorNotAvailable)
 	}
-	if s.deadline.IsZero() {
-		s.deadline = time.Now().Add(remoteStateTimeout)
-	}
-	ctx, cancel := context.WithDeadline(ctx, s.deadline)
+	ctx, cancel := context.WithTimeout(ctx, remoteStateTimeout)
 	defer cancel()
-	return node, b.checkServes(ctx, node.ID, coordinatorKey{s.req.CoordinatorType, key})
+	return node, b.checkServes(ctx, node.ID, key)
 }
 
 // parseShareKey parses the key of a share coordinator, group:topicId:partition. The group may contain colons.

@@ -226,6 +226,12 @@ func (p *Partition) WaitLed(ctx context.Context) error {
 	})
 }
 
+// WaitChange blocks until the partition's leadership differs from seen. It returns an error if ctx is done or the partition
+// closes first.
+func (p *Partition) WaitChange(ctx context.Context, seen Leadership) error {
+	return p.awaitLeadership(ctx, "another leadership", func(l Leadership) bool { return l != seen })
+}
+
 // awaitLeadership blocks until wanted returns true for the partition's leadership, ctx is done or the partition closes.
 // what names the condition in the error message.
 func (p *Partition) awaitLeadership(ctx context.Context, what string, wanted func(Leadership) bool) error {
