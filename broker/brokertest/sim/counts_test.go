@@ -35,6 +35,7 @@ const (
 	behindFailedFirst    = "batches that were in flight behind a failed first one"
 	overtakenElsewhere   = "first batches that were overtaken on another connection"
 	refusingCoordinators = "refusals of brokers that were asked about a coordinator"
+	outlastedOutages     = "outages with live and dead members"
 	longAbsences         = "returns after more than 80 s"
 )
 
@@ -123,7 +124,7 @@ func everything() counts {
 		[]string{lostEntries, movedPartitions, canceledPartitions, followerBytes, "worlds that grew from one broker"})
 	names = append(names, addedPartitions, servedAfterReturn, longAbsences, recreations, lostAllCopies(wiped), lostAllCopies(removed))
 	names = append(names, timedResponses, changedSettings, deletedGroups, restartedMembers, servedSlowly, slowStarts)
-	names = append(names, pipelinedBatches, behindFailedFirst, refusingCoordinators)
+	names = append(names, pipelinedBatches, behindFailedFirst, refusingCoordinators, outlastedOutages)
 	names = append(names, servedBeside(""), servedBeside(slowDisk), servedBeside(slowSyncs), servedBeside(slow))
 	for _, k := range kinds {
 		names = append(names, string(k.kind))

@@ -135,6 +135,20 @@ func (m *machine) remove(name string) error {
 	return nil
 }
 
+// segments returns the names of the log files in the directory of a partition, which need not exist.
+func (m *machine) segments(directory string) (names []string, err error) {
+	entries, err := m.cluster.Faults(m.node).ReadDir(filepath.Join(dataDirectory, directory))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) == ".log" {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
 // addRules injects a disk fault until the returned function is called.
 func (m *machine) addRules(rules ...vfs.Rule) (end func()) {
 	m.rules = append(m.rules, &rules)

@@ -49,6 +49,7 @@ type workload struct {
 // An epilogue follows when the history has been judged and the replicas compared. It has no other faults and no load,
 // so its bounds can be tight, and it may destroy records.
 type epilogue struct {
+	outage  time.Duration // how long no broker reaches another, while groups have members; 0 for no such step
 	absence time.Duration // how long a broker is down before its return restores a majority; 0 for no such step
 	loss    kind          // how partitions lose all their copies: wiped, removed, or empty for no such step
 }
@@ -62,6 +63,7 @@ func epilogueOf(seed uint64) epilogue {
 	return epilogue{
 		absence: oneOf(r, 0, 0, 0, 0, short, short, medium, backoffTime+between(r, 1, 30000)),
 		loss:    oneOf(r, "", "", "", "", "", wiped, wiped, removed),
+		outage:  oneOf(r, 0, 0, 0, between(r, 1000, 15000)),
 	}
 }
 
@@ -124,7 +126,7 @@ func (p plan) String() string {
 	if p.restartsSlowly {
 		s.WriteString(", and restarts")
 	}
-	fmt.Fprintf(&s, "\nepilogue: absence %v, loss of all copies %q", p.absence, p.loss)
+	fmt.Fprintf(&s, "\nepilogue: outage %v, absence %v, loss of all copies %q", p.outage, p.absence, p.loss)
 	return s.String()
 }
 
@@ -213,9 +215,10 @@ func (w world) properties() map[string]string {
 		all[topic+".replication.factor"] = strconv.Itoa(w.coordinators)
 		all[topic+".min.isr"] = strconv.Itoa(w.minInSync)
 	}
+	session := fmt.Sprint(sessionTimeout.Milliseconds())
 	for _, group := range []string{"group.share", "group.consumer"} {
 		all[group+".min.heartbeat.interval.ms"], all[group+".heartbeat.interval.ms"] = "1000", "1000"
-		all[group+".min.session.timeout.ms"], all[group+".session.timeout.ms"] = "6000", "6000"
+		all[group+".min.session.timeout.ms"], all[group+".session.timeout.ms"] = session, session
 	}
 	if w.synced {
 		all["oncelog.fsync"] = "always"

@@ -91,7 +91,7 @@ func planFor(name string, seed uint64) plan {
 	case "none":
 		p.shares = seed%2 == 0
 		if seed == 3 {
-			p.onlyEpilogue(epilogue{absence: backoffTime, loss: wiped})
+			p.onlyEpilogue(epilogue{outage: 2 * sessionTimeout, absence: backoffTime, loss: wiped})
 		}
 		if seed == 5 {
 			p.deposeEach()
@@ -138,6 +138,8 @@ func planFor(name string, seed uint64) plan {
 		p.onlyEpilogue(epilogue{absence: time.Second})
 	case "return-unnoticed":
 		p.onlyEpilogue(epilogue{absence: backoffTime + time.Duration(seed%16)*3*time.Second})
+	case "session-ends-in-outage", "session-outlives-outage":
+		p.onlyEpilogue(epilogue{outage: 2 * sessionTimeout})
 	case "fence-ignored", "commit-unlimited":
 		p.deposeEach()
 	case "registration-repeated":

@@ -168,11 +168,11 @@ func (n *nemesis) endReadDelays() {
 }
 
 // awaitProgress waits until each partition whose Raft group satisfies required has accepted a write on one of nodes. It
-// returns the number of those that did, and a "stuck" anomaly for each that did not within progressTime and the
+// returns the number of those that did, and a "stuck" anomaly for each that did not within the limit for the
 // slack of o, which sends the writes.
 func (n *nemesis) awaitProgress(ctx context.Context, o *operator, nodes []int32, required func(group) bool) (int, []verify.Anomaly) {
 	served, since := map[partition]bool{}, map[partition]time.Time{}
-	limit := progressTime + o.slack
+	limits := map[partition]func() time.Duration{}
 	for round := 0; ; round++ {
 		var stuck []verify.Anomaly
 		waiting, asked := false, nodes
@@ -187,13 +187,13 @@ func (n *nemesis) awaitProgress(ctx context.Context, o *operator, nodes []int32,
 				continue
 			}
 			if since[p].IsZero() {
-				since[p] = time.Now()
+				since[p], limits[p] = time.Now(), n.limitFor(p, o.slack)
 			}
 			err := lookErr
 			if err == nil {
 				err = n.probe(ctx, o, p, states[p].leader, nodes)
 			}
-			switch {
+			switch limit := limits[p](); {
 			case err == nil:
 				served[p] = true
 			case looked.Sub(since[p]) < limit:

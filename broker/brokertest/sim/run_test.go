@@ -145,6 +145,9 @@ func (n *nemesis) playEpilogue(ctx context.Context) []verify.Anomaly {
 	n.logger.Info("the epilogue begins")
 	n.ledger.recovered()
 	steps := []func(context.Context) []verify.Anomaly{n.startAll, n.settle}
+	if n.outage > 0 {
+		steps = append(steps, n.outlastOutage, n.settle)
+	}
 	if n.absence > 0 {
 		steps = append(steps, n.returnToMajority, n.settle)
 	}

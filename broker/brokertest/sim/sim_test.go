@@ -35,8 +35,8 @@
 // After the faults, a majority of the brokers must do without the others, which are killed, cut off in some way, or have a full
 // disk. In half of the plans, one broker of that majority has a slow disk or slow links meanwhile. Each partition that has a
 // majority of intact voters there must accept a write within progressTime, plus the time that guarantee 29 allows for the slowness,
-// or it is "stuck". A slow disk gets more time if it may have to copy a compacted log. Beside a slow broker, an offset commit may
-// time out, but must then take effect.
+// or it is "stuck". That time includes the new segments that appear on a slow disk. Such a disk gets more time if it may have to
+// copy a compacted log. Beside a slow broker, an offset commit may time out, but must then take effect.
 //
 // In one plan of twenty, the slowness is a disk that takes 0.5 to 5 s for each write and each sync. The clients' links are as slow,
 // so that the replicas can keep up. In half of those plans, the broker is killed. After this or an earlier fault, it must start
@@ -57,6 +57,10 @@
 // must accept a write within returnTime. The same bound applies when all brokers start, and when a broker joins. Partitions that
 // have lost all their copies must begin a higher leader epoch. Then all partitions must accept writes, and a new transaction must
 // become visible.
+//
+// In one epilogue of four, no broker reaches another for up to 15 s. A member of each kind of group that goes on sending heartbeats
+// must stay, or it is "member-removed". A silent one must be gone one session after a coordinator serves again, or it is
+// "member-kept" (sessions_test.go).
 package sim_test
 
 import (

@@ -3,6 +3,7 @@
 package sim_test
 
 import (
+	"errors"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -45,6 +46,32 @@ func TestAPartitionThatAcceptsNoWriteIsStuck(t *testing.T) {
 		}
 		if found := n.settle(t.Context()); namesOf(found) != "stuck" {
 			t.Errorf("with brokers that do not start: found %v, want stuck", found)
+		}
+	})
+}
+
+func TestEachNewSegmentOfASlowDiskExtendsTheLimit(t *testing.T) {
+	withOnePartition(t, func(t *testing.T, n *nemesis) {
+		p := partition{abortedTopic, 0}
+		err := createTopic(t.Context(), p.topic, map[string]string{"internal.segment.bytes": "100"}, n.clientOptions()) // one batch each
+		time.Sleep(time.Second)
+		if err := errors.Join(err, n.fillLedger(t.Context(), nil)); err != nil {
+			t.Fatal(err)
+		}
+		write := func() {
+			if _, found := n.awaitProgress(t.Context(), n.operator, n.nodes(), func(group) bool { return true }); found != nil {
+				t.Fatal(found)
+			}
+			time.Sleep(time.Second)
+		}
+		write()
+		n.lingering = fault{kind: slowDisk, node: 2, delay: time.Second}
+		limit := n.limitFor(p, n.slack())
+		for segments := range mostSegments + 2 {
+			if got, want := limit(), progressTime+time.Duration(15+7*min(segments, mostSegments))*time.Second; got != want {
+				t.Errorf("after %d new segments, the limit is %v, want %v", segments, got, want)
+			}
+			write()
 		}
 	})
 }
