@@ -111,7 +111,7 @@ func (s Shard) of(cases []Case) []Case {
 func ParseExpect(r io.Reader) (map[string]string, error) {
 	known := knownIDs()
 	expect := map[string]string{}
-	lines := textfile.NewScanner(r, maxExpectLine)
+	lines := textfile.NewScanner(textfile.Limit(r, maxExpectList), maxExpectLine)
 	for lines.Scan() {
 		id, why, _ := strings.Cut(lines.Text(), "#")
 		if id = strings.TrimSpace(id); id == "" {
@@ -137,5 +137,5 @@ type listError struct{ error }
 func (e listError) Is(target error) bool { return target == ErrConfig }
 func (e listError) Unwrap() error        { return e.error }
 
-// maxExpectLine bounds a line of the list, in bytes.
-const maxExpectLine = 64 << 10
+// maxExpectLine and maxExpectList bound a line of the list and the whole list, in bytes.
+const maxExpectLine, maxExpectList = 64 << 10, 16 << 20

@@ -183,6 +183,9 @@ func TestAFileIsLinesOrJSON(t *testing.T) {
 		"[{\"act\": \"drop\",\n\"topic\": \"\xfc\"}]": "line 2: not UTF-8",
 		"\xff\xfed\x00r\x00o\x00p":                    "line 1: unknown fault",
 		`{"act": "drop"}`:                             "line 1:",
+		"[\n{\"act\": \"drop\"},\n{act}\n]":           "line 3: invalid character",
+		"[\n{\"act\": \"drop\"},\n7\n]":               "line 3: json: cannot unmarshal",
+		"[\n{\"act\": \"drop\"}\n":                    "line 2: unexpected EOF",
 		strings.Repeat("drop\n", MaxRules+1):          "line 257: more than 256",
 		strings.Repeat("#", MaxFile+1):                "at most 1048576 are allowed",
 	} {

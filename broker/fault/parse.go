@@ -150,7 +150,7 @@ func parseJSON(content []byte) ([]Rule, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	if err := d.Decode(&objects); err != nil {
-		return nil, fmt.Errorf("rules in JSON must be an array of objects: %w", err)
+		return nil, fmt.Errorf("rules in JSON must be an array of objects: %w", textfile.WithLine(text, err))
 	}
 	if d.More() {
 		return nil, errors.New("rules in JSON: there is text after the array")

@@ -39,7 +39,14 @@ func DecodeDocument(r io.Reader, limit int, v any) error {
 	if err != nil {
 		return err
 	}
-	err = json.Unmarshal(text, v)
+	return WithLine(text, json.Unmarshal(text, v))
+}
+
+// WithLine returns err, the result of decoding text as JSON, in a *LineError if it has a position.
+func WithLine(text []byte, err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return &LineError{lineBefore(text, int64(len(text))), err}
+	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return &LineError{lineBefore(text, mismatch.Offset), err}
 	}

@@ -103,6 +103,8 @@ func (s *Scanner) Scan() bool {
 	s.number++
 	line := s.lines.Bytes()
 	switch {
+	case errors.Is(s.lines.Err(), ErrTooLong): // the line may be cut off
+		s.err = s.lines.Err()
 	case len(line) > s.maxLine:
 		s.err = s.tooLong(s.number)
 	case !s.bytes && !IsText(line):
@@ -182,12 +184,9 @@ func Clean(text []byte) ([]byte, error) {
 // ReadAll reads a text of at most limit bytes, and returns it as Clean does. A line that is not
 // text in UTF-8 is a *LineError.
 func ReadAll(r io.Reader, limit int) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	text, err := io.ReadAll(Limit(r, limit))
 	if err != nil {
 		return nil, err
-	}
-	if len(text) > limit {
-		return nil, fmt.Errorf("the file is longer than %s", size(limit))
 	}
 	if text, err = Clean(text); err != nil {
 		return nil, err

@@ -21,12 +21,13 @@ const (
 // encoding is an error; a comment is not. Placeholders in values are left for ResolveProperties.
 func ReadProperties(r io.Reader) (map[string]string, error) {
 	found := make(map[string]string)
-	lines := textfile.NewScanner(r, maxPropertyLine)
+	lines := textfile.NewScanner(textfile.Limit(r, MaxFile), maxPropertyLine)
 	lines.TakeBytes() // comments may be in any encoding
-	setting, first := "", 0
+	var setting []byte
+	first := 0
 	for lines.Scan() {
 		line := strings.TrimLeft(lines.Text(), propertySpace)
-		if setting == "" {
+		if len(setting) == 0 {
 			if line == "" || line[0] == '#' || line[0] == '!' {
 				continue
 			}
@@ -35,20 +36,20 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 		if !textfile.IsText([]byte(line)) {
 			return nil, &textfile.LineError{Line: lines.Line(), Err: textfile.ErrNotUTF8}
 		}
-		setting += line
+		setting = append(setting, line...)
 		if continues(line) {
 			setting = setting[:len(setting)-1]
 			continue
 		}
-		if err := addProperty(found, setting); err != nil {
+		if err := addProperty(found, string(setting)); err != nil {
 			return nil, &textfile.LineError{Line: first, Err: err}
 		}
-		setting = ""
+		setting = setting[:0]
 	}
 	if err := lines.Err(); err != nil {
 		return nil, err
 	}
-	if err := addProperty(found, setting); err != nil { // the last line ended with a continuation
+	if err := addProperty(found, string(setting)); err != nil { // the last line ended with a continuation
 		return nil, &textfile.LineError{Line: first, Err: err}
 	}
 	return found, nil

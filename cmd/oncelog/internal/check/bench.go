@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/bench"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // BenchCommand returns the command "oncelog bench".
@@ -40,7 +40,7 @@ the figures up to then.`,
 			"  oncelog bench e2e --rate 1000 --duration 1m"),
 		benchRun(a, bench.Txn, "Measure transactions: commits, latency, time until visible",
 			"  oncelog bench txn --transaction-size 100 --abort-ratio 0.1\n  oncelog bench txn --rate 200 --producers 4"),
-		benchCompare(a))
+		cli.EndsAtInterrupt(benchCompare(a)))
 }
 
 func benchRun(a *cli.App, kind bench.Kind, short, example string) *cobra.Command {
@@ -121,6 +121,9 @@ func runBench(ctx context.Context, a *cli.App, kind bench.Kind, s bench.Settings
 	return nil
 }
 
+// maxBenchReport bounds a report of bench, in bytes.
+const maxBenchReport = 64 << 20
+
 func benchCompare(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "compare A.json B.json", Short: "Show two reports side by side, and B as a multiple of A",
@@ -128,7 +131,7 @@ func benchCompare(a *cli.App) *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error {
 			var reports [2]bench.Report
 			for i, name := range args {
-				content, err := os.ReadFile(name)
+				content, err := textfile.ReadFile(name, maxBenchReport)
 				if err != nil {
 					return cli.Usage("%w", err)
 				}

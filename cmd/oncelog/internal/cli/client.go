@@ -149,7 +149,7 @@ func (c *ClientFlags) readFile() (*auth.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	configured, err := auth.ReadClient(properties, os.ReadFile)
+	configured, err := auth.ReadClient(properties, readKeyFile)
 	if err != nil {
 		return nil, Usage("--command-config %s: %w", c.file, err)
 	}
@@ -212,7 +212,7 @@ func (c *ClientFlags) tlsConfig() (*tls.Config, error) {
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: c.insecure}
 	if c.ca != "" {
-		pem, err := readPEM(c.ca)
+		pem, err := ReadPEM(c.ca)
 		if err != nil {
 			return nil, Usage("--tls-ca: %w", err)
 		}
@@ -222,11 +222,11 @@ func (c *ClientFlags) tlsConfig() (*tls.Config, error) {
 		}
 	}
 	if c.cert != "" {
-		chain, err := readPEM(c.cert)
+		chain, err := ReadPEM(c.cert)
 		if err != nil {
 			return nil, Usage("--tls-cert: %w", err)
 		}
-		key, err := readPEM(c.key)
+		key, err := ReadPEM(c.key)
 		if err != nil {
 			return nil, Usage("--tls-key: %w", err)
 		}
@@ -239,9 +239,14 @@ func (c *ClientFlags) tlsConfig() (*tls.Config, error) {
 	return config, nil
 }
 
-// readPEM reads a file of certificates or keys and returns it as plain UTF-8. A byte-order mark would hide the first PEM block.
-func readPEM(name string) ([]byte, error) {
-	content, err := os.ReadFile(name)
+// maxKeyFile bounds a file of certificates or keys, in bytes. All public CAs together need about 250 KB.
+const maxKeyFile = 64 << 20
+
+func readKeyFile(name string) ([]byte, error) { return textfile.ReadFile(name, maxKeyFile) }
+
+// ReadPEM reads a file of certificates or keys and returns it as plain UTF-8. A byte-order mark would hide the first PEM block.
+func ReadPEM(name string) ([]byte, error) {
+	content, err := readKeyFile(name)
 	if err != nil {
 		return nil, err
 	}

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/textfile"
 	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
@@ -83,14 +83,14 @@ func (f *resetFlags) request() (path string, body []byte, err error) {
 		return reset, nil, nil
 	}
 	query := url.Values{"keep_times": {strconv.FormatBool(f.keepTimes)}} // so that an empty file is rejected
-	body, err = os.ReadFile(f.fixture)
+	body, err = textfile.ReadFile(f.fixture, fixture.MaxSize)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && filepath.Base(f.fixture) == f.fixture:
 		query.Set("fixture", f.fixture)
+	case errors.Is(err, textfile.ErrTooLong):
+		return "", nil, cli.Usage("--fixture: %s: %w", f.fixture, fixture.ErrTooLarge)
 	case err != nil:
 		return "", nil, cli.Usage("--fixture: %w", err)
-	case len(body) > fixture.MaxSize:
-		return "", nil, cli.Usage("--fixture %s has %d MB; at most %d MB are allowed", f.fixture, len(body)>>20, fixture.MaxSize>>20)
 	}
 	return reset + "?" + query.Encode(), body, nil
 }

@@ -3,11 +3,13 @@ package logdump
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -66,7 +68,7 @@ command works on copies of the directories. Exit code 1: the replicas differ.`,
 			d := &dumper{app: a, flags: &f, out: out}
 			var err error
 			if _, missing := os.Stat(args[0]); missing == nil {
-				err = d.files(args[0])
+				err = d.files(cmd.Context(), args[0])
 			} else {
 				err = d.online(cmd.Context(), args[0])
 			}
@@ -127,7 +129,7 @@ type recordRow struct {
 var codecNames = [...]string{"none", "gzip", "snappy", "lz4", "zstd"}
 
 // files dumps one .log file, or all .log files of a directory in offset order.
-func (d *dumper) files(path string) error {
+func (d *dumper) files(ctx context.Context, path string) error {
 	if err := d.selectDecoder(topicOfDir(path)); err != nil {
 		return err
 	}
@@ -146,7 +148,7 @@ func (d *dumper) files(path string) error {
 		slices.Sort(names)
 	}
 	for _, name := range names {
-		if err := d.file(name); err != nil {
+		if err := d.file(ctx, name); err != nil {
 			return err
 		}
 	}
@@ -154,27 +156,29 @@ func (d *dumper) files(path string) error {
 }
 
 // file dumps the batches of one segment file. It returns an error if they are followed by anything but zeros.
-func (d *dumper) file(name string) error {
-	content, err := os.ReadFile(name)
+func (d *dumper) file(ctx context.Context, name string) error {
+	file, err := os.Open(name)
 	if err != nil {
 		return err
 	}
-	position := 0
-	for position < len(content) {
-		batch, err := record.Peek(content[position:])
-		if err != nil {
-			if rest := content[position:]; len(strings.Trim(string(rest), "\x00")) == 0 {
-				return nil // preallocated space
-			}
-			return cli.Failed(cli.ExitFailed, "%s: the %d bytes at position %d are not a complete batch: %w",
-				name, len(content)-position, position, err)
+	defer file.Close()
+	defer context.AfterFunc(ctx, func() { file.Close() })() // also ends a read that waits for a pipe
+	segment := newSegmentReader(file)
+	for position := int64(0); ; {
+		batch, err := segment.next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case errors.As(err, new(*fs.PathError)):
+			return err
+		case err != nil:
+			return cli.Failed(cli.ExitFailed, "%s: the bytes at position %d are not a complete batch: %w", name, position, err)
 		}
-		if err := d.batch(batch, filepath.Base(name), int64(position)); err != nil {
+		if err := d.batch(batch, filepath.Base(name), position); err != nil {
 			return err
 		}
-		position += batch.Size()
+		position += int64(batch.Size())
 	}
-	return nil
 }
 
 // online dumps the partition that arg names as TOPIC:PARTITION by fetching from its leader.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -67,14 +66,7 @@ func (f *File) Register(ctx context.Context, c *serde.Client, subject string) (i
 // ReadText returns the text of the named file in UTF-8, without a byte-order mark and with LF line ends. It fails if
 // the file is larger than a schema may be.
 func ReadText(name string) (string, error) {
-	info, err := os.Stat(name)
-	if err != nil {
-		return "", err
-	}
-	if info.Size() > maxSize {
-		return "", fmt.Errorf("%s has %d bytes; at most %d are allowed", name, info.Size(), maxSize)
-	}
-	content, err := os.ReadFile(name)
+	content, err := textfile.ReadFile(name, maxSize)
 	if err != nil {
 		return "", err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // ProxyFlags holds the flags that configure a proxy: its upstream brokers, its listener and its fault rules.
@@ -248,7 +249,7 @@ func ProxyConfig(a *cli.App, f *ProxyFlags) (config proxy.Config, err error) {
 	}
 	config.Login = login
 	if f.cert != "" {
-		pair, err := tls.LoadX509KeyPair(f.cert, f.key)
+		pair, err := f.keyPair()
 		if err != nil {
 			return config, cli.Usage("--listen-cert and --listen-key: %w", err)
 		}
@@ -258,6 +259,19 @@ func ProxyConfig(a *cli.App, f *ProxyFlags) (config proxy.Config, err error) {
 		config.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: secure}).DialContext
 	}
 	return config, nil
+}
+
+// keyPair reads the files of --listen-cert and --listen-key.
+func (f *ProxyFlags) keyPair() (tls.Certificate, error) {
+	chain, err := cli.ReadPEM(f.cert)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := cli.ReadPEM(f.key)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(chain, key)
 }
 
 // allRules parses and returns the fault rules of --fault, followed by those of the --faults file.
@@ -278,7 +292,7 @@ func (f *ProxyFlags) allRules() (rules []fault.Rule, err error) {
 
 // ReadRules reads and parses a file of fault rules, which must contain at least one. flag names the flag in error messages.
 func ReadRules(flag, file string) ([]fault.Rule, error) {
-	content, err := os.ReadFile(file)
+	content, err := textfile.ReadFile(file, fault.MaxFile)
 	if err != nil {
 		return nil, cli.Usage("%s: %w", flag, err)
 	}

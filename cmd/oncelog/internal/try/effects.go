@@ -278,17 +278,39 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(t.workDir(), file)
 		}
-		text, err := os.ReadFile(file)
+		text, err := textfile.ReadFile(file, maxEffects)
 		if os.IsNotExist(err) {
 			return nil, nil // a program that did nothing wrote nothing
 		}
 		return text, err
 	}
-	var text, errs bytes.Buffer
-	if err := t.runShell(ctx, from, &text, &errs); err != nil {
-		return nil, fmt.Errorf("--effects %s: %w: %s", from, err, tail(t.settings.Secrets.HideBytes(errs.Bytes())))
+	var out, errs effectsOutput
+	err := t.runShell(ctx, from, &out, &errs)
+	if tooLong := cmp.Or(out.err, errs.err); tooLong != nil { // err may only be the broken pipe
+		return nil, fmt.Errorf("--effects %s: %w", from, tooLong)
 	}
-	return text.Bytes(), nil
+	if err != nil {
+		return nil, fmt.Errorf("--effects %s: %w: %s", from, err, tail(t.settings.Secrets.HideBytes(errs.text)))
+	}
+	return out.text, nil
+}
+
+// maxEffects bounds the text of an --effects file or command, in bytes.
+const maxEffects = 128 << 20
+
+// An effectsOutput collects what an --effects command prints, and fails beyond maxEffects bytes.
+type effectsOutput struct {
+	text []byte
+	err  error
+}
+
+func (o *effectsOutput) Write(p []byte) (int, error) {
+	if len(o.text)+len(p) > maxEffects {
+		o.err = fmt.Errorf("the command has printed more than %d MB; select only the results of the input", maxEffects>>20)
+		return 0, o.err
+	}
+	o.text = append(o.text, p...)
+	return len(p), nil
 }
 
 // colors matches ANSI color escape sequences.

@@ -1,7 +1,7 @@
 package trydemo
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // DemoCommand returns the command "oncelog demo".
@@ -144,27 +145,27 @@ func paceOf(a *cli.App, f *demoFlags) (func(context.Context) error, error) {
 // waitForEnter returns a function that waits for a line of input. After the end of the input, it no longer waits, so
 // that a script need not know the number of pauses.
 func waitForEnter(a *cli.App) func(context.Context) error {
-	lines, ended := bufio.NewReader(a.In), false
+	const longest = 64 << 10
+	lines, ended := textfile.NewScanner(a.In, longest), false
+	lines.TakeBytes()
+	lines.EndLinesAt("\n")
 	return func(ctx context.Context) error {
 		if ended {
 			return nil
 		}
 		fmt.Fprint(a.Err, "  [Enter] ")
-		read := make(chan error, 1)
-		go func() { // Ctrl-C does not interrupt the read; it ends with the process
-			_, err := lines.ReadString('\n')
-			read <- err
-		}()
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case err := <-read:
-			if ended = errors.Is(err, io.EOF); ended {
-				fmt.Fprintln(a.Err)
+		err := cli.Interruptible(ctx, func() error {
+			if lines.Scan() {
 				return nil
 			}
-			return err
+			return cmp.Or(lines.Err(), io.EOF)
+		})
+		if ended = errors.Is(err, io.EOF); ended {
+			fmt.Fprintln(a.Err)
+		} else if err != nil {
+			return fmt.Errorf("read standard input: %w", err)
 		}
+		return nil
 	}
 }
 

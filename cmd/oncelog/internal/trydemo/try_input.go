@@ -28,6 +28,7 @@ import (
 const (
 	maxFixture = 16 << 20
 	maxCSV     = 64 << 20
+	maxJSON    = 256 << 20
 )
 
 // tryOptions returns the options of oncelog try for the settings, including the input that it reads from --data.
@@ -55,7 +56,7 @@ func readData(s *config.Settings) (input []*kgo.Record, _ *fixture.Prepared, err
 		input, err = readCSVWithKey(file, s.KeyField)
 	} else {
 		d := &jsonData{settings: s, topics: map[string]bool{}}
-		if err = fixture.EachObject(io.TeeReader(file, &d.head), d.add); errors.Is(err, errEnough) {
+		if err = fixture.EachObject(io.TeeReader(textfile.Limit(file, maxJSON), &d.head), d.add); errors.Is(err, errEnough) {
 			err = nil
 		}
 		if d.isFixture() {
