@@ -32,6 +32,7 @@ const histories = listModules + `
 		show(page, [counts(view), index(view), lanes(view, 800)].map(content => h('div', {}, content)))
 		const texts = ['.verdict', '.effect', '[data-arg=t] > :last-child', '.lane h3 span']
 			.map(selector => page.querySelector(selector)?.textContent)
+		if (page.querySelector('[data-unread]')) texts.push(page.querySelector('.numbers').textContent)
 		return [...texts, ...view.story().filter(e => e.kind === 'copy').map(e => e.text)].filter(Boolean)
 	}
 	const first = [...elect(1, 1, 0), ...write(1, 1, 0)]
@@ -85,7 +86,7 @@ func TestStatementsFollowFromTheSameFacts(t *testing.T) {
 			batches: [batch(0, 1)]`,
 			[]string{
 				"No duplicate among the 1 record checked", "Broker 1 was paused. t-0 has no leader: 2 of its 3 replicas are down or cut off.",
-				"unknown", "no leader",
+				"unknown", "no leader", "1 stored",
 			},
 		},
 		{

@@ -209,7 +209,7 @@ export const lessons = [{
     done: f => f.sent.length > 0,
     then: f => `Broker ${f.sent.at(-1).node} was the leader, and has stored it. Its followers copy it.`,
   }, {
-    do: 'Press *Kill* on the card with the crown ♛.',
+    do: 'Press *Kill* on the card with the crown\u00a0♛.',
     done: f => Boolean(f.kill?.wasLeader) && f.kill.n > f.stored[0].n && f.isLed && f.failed.some(node => node.id === f.kill.node),
     then: f => `Broker ${f.partitions[0].leader} became the new leader.`,
     hint: hints.killLeader,

@@ -28,7 +28,10 @@ export function totalsOf(view) {
     for (const b of batches) if (!b.control) add(c, view, p, b, writesOf)
   }
   const known = view.store.live.live && !c.partial && !c.unread && !c.untold, missing = neverStored(view)
-  return { ...c, acked: known ? c.acked + c.lost : null, sent: known && missing !== null ? c.stored - c.doubled + c.lost + missing : null }
+  return {
+    ...c, readable: c.unread ? null : c.readable, acked: known ? c.acked + c.lost : null,
+    sent: known && missing !== null ? c.stored - c.doubled + c.lost + missing : null,
+  }
 }
 
 // repeatsOf returns how many different records have copies in the partitions. times is how often each of them is stored, or null if
