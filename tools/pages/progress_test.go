@@ -35,6 +35,34 @@ func TestTwoTabsKeepEachOthersTicks(t *testing.T) {
 	}
 }
 
+// A lesson whose topic is deleted says so, offers nothing that would create the topic, and can begin again with all its partitions.
+func TestALessonEndsWithItsTopic(t *testing.T) {
+	t.Parallel()
+	b := dev(t, "--faults")
+	l := learn(t, open(t, browse(t), b.HTTP+"/#lesson=partitions", looks[2]), "partitions")
+	for _, c := range []struct {
+		end  func()
+		says string
+	}{
+		{func() { printed(t, b, "topic", "delete", "lesson-partitions") }, "The topic lesson-partitions was deleted"},
+		{func() { printed(t, b, "reset") }, "The brokers were restarted or reset"},
+	} {
+		l.choose("send-key", "anna")
+		l.press("Send", "Send")
+		l.steps(1)
+		c.end()
+		l.hint(c.says)
+		if eval[bool](t, l.tab, `document.querySelector('[data-do=send]').checkVisibility()`) {
+			t.Errorf("%s, but the lesson offers Send", c.says)
+		}
+		l.press("Begin again")
+		l.steps(0)
+		l.until(t, lessonTime, "three empty logs and the form", `document.querySelector('[data-do=send]').checkVisibility() &&
+			document.querySelectorAll('#lanes .lane').length === 3 && !document.querySelector('#lanes .batch, .hint')`)
+	}
+	l.quiet(t)
+}
+
 // The browser's Back and the button Close both lead from a lesson's demo to that lesson, with its steps. Back then leaves the lesson.
 func TestBackFromSlowMotionKeepsTheLesson(t *testing.T) {
 	t.Parallel()

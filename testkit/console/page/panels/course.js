@@ -1,6 +1,6 @@
 // The course: short lessons, each with a task on this page's brokers. Each run of a lesson has a new topic, and the page shows that
 // topic's logs and the panels that the lesson needs.
-import { lessonOf, makerOf } from '../demotopics.js'
+import { lessonOf, makerOf, resultsOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { commandOf, exercises, setup } from '../exercises.js'
 import { factsOf, failedOf, fateOf, senderOf } from '../facts.js'
@@ -32,6 +32,7 @@ export const actions = {
   ...consuming,
   ...working,
   ...processing,
+  beginAgain(_, page, store) { open(page, store) },
   // clean deletes the topics of demos and lessons, except that of the open lesson.
   clean(_, page, store) {
     const left = store.live.topics.filter(t => lessonOf(t.name) && makerOf(t.name) !== current?.topic)
@@ -43,10 +44,7 @@ export const actions = {
 export function open(page, store) {
   stopAll()
   const lesson = page.lesson && (pages.find(l => l.id === page.lesson) ?? next())
-  if (unread === null) store.onChange(() => {
-    if (unread) unread = !focused()
-    prepare(page, store)
-  })
+  if (unread === null) follow(page, store)
   unread = Boolean(lesson)
   current = lesson ? { lesson, topic: '', isCreating: false, error: '', step: 0, said: '', changes: 0, after: 0 } : null
   if (!lesson) return
@@ -60,6 +58,24 @@ export function open(page, store) {
   document.querySelector('#sending form')?.reset()
 }
 
+// follow registers the course's listeners.
+function follow(page, store) {
+  store.onChange(() => {
+    if (unread) unread = !focused()
+    prepare(page, store)
+  })
+  store.onEnd(end)
+}
+
+// end stops the open lesson if one of its topics was deleted. topic is '' after a restart or a reset.
+function end(topic) {
+  if (!current?.topic || !['', current.topic, resultsOf(current.topic)].includes(topic)) return
+  stopAll()
+  forget()
+  const cause = topic ? `The topic \`${topic}\` was deleted` : 'The brokers were restarted or reset'
+  Object.assign(current, { topic: '', said: '', error: `${cause}, so this lesson has ended. Press *Begin again*.` })
+}
+
 // prepare creates the topics of the open lesson, as soon as the page knows that all brokers are up.
 async function prepare(page, store) {
   const run = current
@@ -71,7 +87,7 @@ async function prepare(page, store) {
     run.topic = await createTopics(run.lesson, store)
     if (run === current) page.topic = run.topic
   } catch (error) {
-    run.error = `The lesson cannot begin: ${error.message}. Reload the page to try again.`
+    run.error = `The lesson cannot begin: ${error.message}. Press *Begin again*.`
   }
   store.changed()
 }
@@ -133,7 +149,7 @@ export function draw(view, page) {
   if (facts) advance(facts, view.store)
   const done = current.step === lesson.steps.length
   if (done) note(lesson)
-  const hint = !done && hintOf(facts, view)
+  const hint = current.error || !done && hintOf(facts, view)
   if (hint && facts && changesIn(facts) > current.changes) current.said = '' // it may no longer be true when the hint goes
   return h('div', { class: 'lesson', 'data-key': lesson.id, 'data-lesson': lesson.id, 'data-done': done },
     !page.only && contents(lesson),
@@ -206,8 +222,8 @@ function step(s, i) {
 
 // hintOf returns the hint for the present step, if there is one. A step is not judged while an action is under way.
 function hintOf(facts, view) {
-  const { lesson, step, error } = current
-  if (!facts) return error || !current.topic && beforeLesson(failedOf(view.store.live))
+  const { lesson, step } = current
+  if (!facts) return !current.topic && beforeLesson(failedOf(view.store.live))
   return lesson.hint?.(facts) || !facts.isBusy && lesson.steps[step].hint?.(facts)
 }
 
@@ -222,6 +238,7 @@ function feedback(lesson, hint, done) {
 function onward(lesson, page, done) {
   const following = pages[pages.indexOf(lesson) + 1]
   return [
+    Boolean(current.error) && h('button', { type: 'button', class: 'main', 'data-do': 'beginAgain', 'data-key': 'again' }, 'Begin again'),
     !page.only && following && h('a', { class: done ? 'button main' : 'button', href: `#lesson=${following.id}`, 'data-key': 'next' }, done ? `Next: ${following.name}` : 'Skip'),
     page.demos.some(d => d.name === lesson.demo) && h('button', { type: 'button', 'data-do': 'demo', 'data-arg': lesson.demo, 'data-key': 'demo', title: 'A demo shows it step by step. Close it to come back.' }, 'See it in slow motion'),
     !page.only && h('a', { href: '#', 'data-key': 'leave' }, 'Leave the course'),
