@@ -22,6 +22,7 @@
     const { tag, attributes: a, children } = node, field = a.id && document.getElementById(a.id)
     if (a['data-state'] === 'done') screen.done++
     if (a['data-state'] === 'now') screen.step = textOf(children[1])
+    if (a['aria-busy']) screen.busy++ // an action can go on after its request
     if (a['data-done']) screen.finished = true
     if (a.class === 'hint') screen.hint = textOf(node)
     if (a['data-key'] === 'said') screen.said = textOf(node)

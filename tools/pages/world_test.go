@@ -306,6 +306,8 @@ func (w *world) unsettled() string {
 		return "a change of the fault rules has no response"
 	case slices.ContainsFunc(w.Buttons, w.endsRemovedRule):
 		return "the page offers to end a rule that has gone"
+	case len(w.buttonsFor(move{button: "Remove"})) < len(w.armed()):
+		return "the page does not show a rule that waits"
 	case stalls:
 		return ""
 	case w.Busy > 0:
