@@ -42,7 +42,7 @@ var failureHeadings = [...]string{
 // can be lost or processed twice.
 var deliveryFirst = slices.Concat(deliveryRules, []string{
 	"topic/delete/2", "topic/delete/3", "group/offset/1", "group/offset/11", "consumer/offset", "consumer/fence", "consumer/rebalance",
-	"follower/committed", "share/acknowledge", "share/isolation", "share/lock",
+	"group/retain", "consumer/retain", "follower/committed", "share/acknowledge", "share/isolation", "share/lock",
 	crashArea, leaderArea, compactionArea, "endurance",
 })
 

@@ -22,6 +22,7 @@ type member struct {
 	generation int32
 	topics     []string // the subscribed topics
 	session    int32    // in ms; 0 means sessionTimeout
+	rebalance  int32    // its rebalance timeout, likewise
 	c          *conn
 }
 
@@ -60,7 +61,7 @@ func (m *member) joinRequest(version int16) *kmsg.JoinGroupRequest {
 	req.Group = m.group
 	req.MemberID = m.id
 	req.InstanceID = m.instance
-	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = cmp.Or(m.session, sessionTimeout), sessionTimeout
+	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = cmp.Or(m.session, sessionTimeout), cmp.Or(m.rebalance, sessionTimeout)
 	req.ProtocolType = "consumer"
 	for _, name := range []string{"range", "roundrobin"} {
 		req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: name, Metadata: subscription(name, m.topics)})

@@ -69,6 +69,23 @@ var groupDeleteCases = []Case{{
 		t.code("DeleteGroups", t.deleteGroup(group), codeNone)
 		t.code("DeleteGroups once more", t.deleteGroup(group), codeGroupIDNotFound)
 	},
+}, {
+	ID:          "group/delete/5",
+	Title:       "DeleteGroups also removes a group that has issued an unused member_id; joining with that id returns UNKNOWN_MEMBER_ID",
+	Requirement: "KIP-229, KIP-394; GroupMetadataManager.removeGroup drops the pending members",
+	Needs:       []Need{api(keyJoinGroup, 4)},
+	Run: func(t *T) {
+		group := t.existingGroup(t.oneLog()) // Kafka 3 may remove an empty group without offsets at any time
+		m := t.newMember(group, "")
+		issued := m.firstJoin(-1)
+		t.mustCode("JoinGroup without a member id", issued.ErrorCode, codeMemberIDRequired)
+		t.mustCode("DeleteGroups", t.deleteGroup(group), codeNone)
+		t.equal("state in ListGroups", t.listed(group), "")
+		t.equal("state in DescribeGroups v5 or older", t.describeGroup(5, group).State, "Dead")
+		t.code("DeleteGroups once more", t.deleteGroup(group), codeGroupIDNotFound)
+		m.id = issued.MemberID
+		t.code("JoinGroup with the issued id", m.firstJoin(-1).ErrorCode, codeUnknownMemberID)
+	},
 }}
 
 // deleteOffset sends OffsetDelete for a group's offset of one partition, and returns the error code.

@@ -115,6 +115,7 @@ var impacts = map[string]impact{
 	"group/static":      {"each restart of a consumer stops the whole group for a rebalance", "consumers with group.instance.id"},
 	"group/session":     {"the partitions of a crashed consumer are not read, or healthy consumers are removed", groupMembers},
 	"group/offset":      {"after a restart, consumers repeat or skip records", groupMembers},
+	"group/retain":      {"after a consumer crashes, stops or joins, its group repeats or skips records", groupMembers},
 	"group/delete":      {"offsets that are in use disappear, or old groups cannot be removed", adminTools},
 	"group/describe":    {"tools show a wrong state of a group", adminTools},
 
@@ -125,6 +126,7 @@ var impacts = map[string]impact{
 	"consumer/assignor":  {"joins of two topics do not find the records that belong together", newMembers},
 	"consumer/pattern":   {"a consumer that subscribes to a pattern misses topics, or reads others", newMembers},
 	"consumer/offset":    {"a consumer that was replaced overwrites newer offsets, so records are processed twice or skipped", newMembers},
+	"consumer/retain":    {"after a consumer crashes, stops or joins, its group repeats or skips records", newMembers},
 	"consumer/mixed":     {"an application must stop to change its group.protocol", groupMembers},
 	"consumer/describe":  {"tools show a wrong state of a group", adminTools},
 

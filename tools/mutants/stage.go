@@ -110,6 +110,7 @@ func (s stage) serve(ctx context.Context, program, env, dir string, port int) er
 	args := []string{
 		"dev", "--headless", "--isolated", "--until-eof", "--port", fmt.Sprint(port), "--brokers", fmt.Sprint(s.brokers),
 		"--set", "log.cleaner.backoff.ms=100", "--set", "group.share.min.record.lock.duration.ms=1000", // instead of 15 s
+		"--set", "group.consumer.min.session.timeout.ms=6000", // instead of 45 s
 	}
 	if s.name == "crash" {
 		args = append(args, "--log-dirs", filepath.Join(dir, "data"))

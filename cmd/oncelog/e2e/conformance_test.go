@@ -52,6 +52,7 @@ func TestConformance(t *testing.T) {
 	long(t)
 	t.Parallel()
 	soon := map[string]string{"group.share.min.record.lock.duration.ms": "1000", "log.cleaner.backoff.ms": "100"} // instead of 15 s
+	soon["group.consumer.min.session.timeout.ms"] = "6000"                                                        // instead of 45 s
 	config := conformance.Config{Brokers: []string{inProcess(t, soon)}, Parallel: 4, Strict: true, Destructive: true}
 	config.Timeout = 5 * time.Minute // for txn/overflow on a loaded machine
 	report, err := conformance.Run(t.Context(), config)
