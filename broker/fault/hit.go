@@ -25,7 +25,7 @@ func (h *Hit) Fail(err error) {
 // Begin records that h, one firing of a rule, has started a lasting fault, described by outcome. The caller then calls
 // Last and, after it has ended the fault, Over.
 func (h *Hit) Begin(outcome string) {
-	h.next = make(chan struct{})
+	h.next, h.Lasting = make(chan struct{}), true
 	h.finish(outcome)
 }
 
@@ -40,14 +40,18 @@ func (h *Hit) Last(ctx context.Context) error {
 	}
 	select {
 	case <-over:
-		return nil
 	case <-h.rule.gone:
-		return nil
 	case <-h.next:
-		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	s := h.set
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := slices.IndexFunc(s.hits, func(kept Hit) bool { return kept.N == h.N }); at >= 0 {
+		s.hits[at].Ended = time.Now()
+	}
+	return nil
 }
 
 // NothingHeld is the description for Over of a fault that was to hold back transactions, but met none. Set.Finish does

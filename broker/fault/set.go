@@ -46,6 +46,7 @@ type commitsHolder = commits.Holder
 // An activeRule is a rule of a Set with its counters. Set.mu guards it.
 type activeRule struct {
 	Standing
+	added  time.Time
 	counts map[string]*count // by the key of per=
 	missed misses            // the requests before its first match
 	undone int64             // hits that are not done yet
@@ -84,14 +85,18 @@ type Hit struct {
 	At      time.Time `json:"at"`
 	RuleID  string    `json:"rule"`
 	Rule    Rule      `json:"-"`
+	Line    string    `json:"line"`  // the text of Rule
+	Added   time.Time `json:"added"` // when the rule was added
 	Act     Act       `json:"act"`
 	API     string    `json:"api"`
 	Matched int64     `json:"matched"` // the event's number among those that the rule matched, from 1
 	Event   Event     `json:"event"`
-	Outcome string    `json:"outcome"`          // the result, once it is done
-	Failed  bool      `json:"failed,omitempty"` // the fault was not carried out; Outcome has the reason
-	Digests string    `json:"-"`                // for the field of this name in its event
-	Action  string    `json:"-"`                // likewise
+	Outcome string    `json:"outcome"`           // the result, once it is done
+	Failed  bool      `json:"failed,omitempty"`  // the fault was not carried out; Outcome has the reason
+	Lasting bool      `json:"lasting,omitempty"` // it began a lasting fault
+	Ended   time.Time `json:"ended,omitzero"`    // when that fault was due to end; zero while it lasts
+	Digests string    `json:"-"`                 // for the field of this name in its event
+	Action  string    `json:"-"`                 // likewise
 
 	Forwarded, Delivered event.Transit `json:"-"` // for the fields of these names in its event
 
@@ -141,7 +146,7 @@ func (s *Set) Add(r Rule) (string, error) {
 	id := strconv.Itoa(s.nextID)
 	standing := Standing{ID: id, Rule: r, Line: r.String(), Does: r.Sentence()}
 	one := &activeRule{Standing: standing, counts: map[string]*count{}, gone: make(chan struct{}), ended: make(chan struct{})}
-	one.leaderless = map[string]bool{}
+	one.leaderless, one.added = map[string]bool{}, time.Now()
 	s.rules = append(s.rules, one)
 	if r.AtOnce() {
 		one.Matched = 1
@@ -158,7 +163,10 @@ func (s *Set) hitLocked(r *activeRule, e Event) *Hit {
 	if r.Rule.Act.breaksBroker() && !r.brokeBroker {
 		r.brokeBroker, r.progressThen = true, commits.Of(s).Progress.Steps()
 	}
-	return &Hit{N: s.serial, At: time.Now(), RuleID: r.ID, Rule: r.Rule, Act: r.Rule.Act, API: e.API(), Matched: r.Matched, Event: e, set: s, rule: r}
+	return &Hit{
+		N: s.serial, At: time.Now(), RuleID: r.ID, Rule: r.Rule, Line: r.Line, Added: r.added, Act: r.Rule.Act, API: e.API(),
+		Matched: r.Matched, Event: e, set: s, rule: r,
+	}
 }
 
 // AtOnce blocks until an immediate fault rule, which needs no request, has triggered, and returns the fault as a Hit.
@@ -249,7 +257,7 @@ func (s *Set) Clear() {
 }
 
 // End removes all rules, cuts their delays short, and waits until their lasting faults are over, so that, for example,
-// a killed broker runs again.
+// a killed broker runs again. It then forgets all hits, because they belong to the data before a reset.
 func (s *Set) End(ctx context.Context) error {
 	commits.Of(s).Clients.DropClosed() // a reset follows, and must not race with the requests that are released
 	s.Clear()
@@ -262,6 +270,9 @@ func (s *Set) End(ctx context.Context) error {
 	for {
 		s.mu.Lock()
 		lasts, moved := s.lasts, s.changedLocked()
+		if lasts == 0 {
+			s.hits = nil
+		}
 		s.mu.Unlock()
 		if lasts == 0 {
 			return nil

@@ -22,6 +22,12 @@ variant() {
   fi
 }
 
+# copied NAME EXTENSION LINE: what the console's Copy as test gives, with a line in place of the one that the user must fill in.
+# The tests in tools/pages check that the page still gives these files.
+copied() {
+  awk -v line="$3" '/fill in exercise/ {$0 = line; filled = 1} 1; END {exit !filled}' "$root/tools/packages/copied/$1.$2.txt"
+}
+
 # fails PATTERN COMMAND...: runs a test that must fail, for a reason that the extended regular expression finds in its output.
 fails() {
   local pattern=$1
@@ -81,7 +87,7 @@ mutual_tls() (
   stores server client >server.properties
   printf '%s\n' {,advertised.}listeners=SSL://localhost:9093 listener.name.ssl.ssl.client.auth=required >>server.properties
 )
-export -f snippet variant fails killed gone mutual_tls
+export -f snippet variant copied fails killed gone mutual_tls
 
 ./build.sh "$@" >/dev/null
 export BINARIES=${BINARIES:-$root/dist/packages/binaries}

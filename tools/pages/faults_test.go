@@ -137,15 +137,14 @@ func TestARequestWaitsForNext(t *testing.T) {
 	}
 }
 
-// A fault button spares the topics that are not chosen, and its rule can be copied. Records then shows the duplicate above its table.
+// A fault button spares the topics that are not chosen. Records then shows the duplicate above its table.
 func TestAFaultHitsTheChosenTopic(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--topic", "labels:1")
 	tb.chooseTopic(t, "labels")
 	tb.untilText(t, "#faults", "The next produce request to labels")
 	tb.press(t, "Lose its response")
-	tb.press(t, "Copy as test (1 fault)")
-	tb.untilText(t, "#test pre", `kafka.fault("lose-response api=Produce topic=labels")`)
+	tb.until(t, patience, "the rule", `document.querySelector('[data-rule^="lose-response api=Produce topic=labels"]')`)
 	tb.judge(t)
 
 	client := producer(t, b, "shop", kgo.DisableIdempotentWrite())

@@ -61,7 +61,7 @@ const [{ Store }, { View }, { follow }, course, sending, cluster, { actions, ask
   ['store', 'view', 'feed', 'panels/course', 'panels/sending', 'panels/cluster', 'panels/faults'].map(load))
 
 const store = new Store()
-const page = { topic: '', rules: [], demos: [], clicks: [], more: {}, lesson, running: null }
+const page = { topic: '', rules: [], demos: [], more: {}, lesson, running: null }
 const does = { ...course.actions, ...sending.actions, ...cluster.actions, ...actions }
 
 // tidy returns descriptions with flat lists of children, and without those that isHidden selects.

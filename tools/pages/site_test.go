@@ -59,7 +59,7 @@ func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 }
 
 // TestThePlaygroundSuggestsWhatWorks checks that the in-browser playground suggests no terminal commands, which could
-// not reach its brokers, and that a copied rule without a topic comes with a warning.
+// not reach its brokers, and that a copied rule without a topic names the one that it hit.
 func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "")
@@ -68,9 +68,10 @@ func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 	for _, command := range eval[[]string](t, tb, `[...document.querySelectorAll('main code')].map(e => e.innerText).filter(text => text.includes('oncelog'))`) {
 		t.Errorf("the page suggests %q", command)
 	}
-	tb.press(t, "Lose its response")
-	tb.press(t, "Copy as test (1 fault)")
-	tb.untilText(t, "#test", "Add topic=, or the fault can hit the input")
+	tb.addFault(t, patience, "Lose its response")
+	tb.press(t, "Send")
+	tb.press(t, "Copy as test")
+	tb.untilText(t, "#test pre", "lose-response api=Produce topic=orders")
 	tb.quiet(t)
 }
 

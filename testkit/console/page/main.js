@@ -1,12 +1,12 @@
 // The page's entry point: a store that follows the cluster, the panels that are drawn from it, and the click handlers.
-import { copy } from './clipboard.js'
 import { show } from './dom.js'
 import { follow } from './feed.js'
 import { ask, place } from './server.js'
 import * as cluster from './panels/cluster.js'
+import * as copied from './panels/copied.js'
 import { counts } from './panels/counts.js'
 import * as course from './panels/course.js'
-import { actions as faulting, askFaults, asTest, faults, test } from './panels/faults.js'
+import { actions as faulting, askFaults, faults } from './panels/faults.js'
 import { finding, followed } from './panels/finding.js'
 import { groups } from './panels/groups.js'
 import { index } from './panels/index.js'
@@ -39,7 +39,7 @@ const byId = id => document.getElementById(id)
 // The user's choices, and server data that is not part of the state. A link may preset choices.
 const link = linked(location)
 const page = {
-  topic: link.topic, chosen: null, rules: [], offered: link.faults, demos: [], clicks: [], trouble: '', test: '', copied: false, ready: false,
+  topic: link.topic, chosen: null, rules: [], offered: link.faults, demos: [], trouble: '', ready: false,
   running: null, played: null, unfolded: false, lesson: link.lesson, only: link.only,
   view: 'wire', group: null, more: { options: false, faults: false }, names: false, sought: parseRecord(link.record),
 }
@@ -119,7 +119,7 @@ function drawPanels(view) {
   show(byId('faults'), faults(view, page))
   show(byId('held'), held(view))
   show(byId('offered'), offered(view, page.offered))
-  show(byId('test'), test(page.test, page.copied))
+  show(byId('test'), copied.draw())
   show(byId('welcome'), welcome(view, page))
   show(byId('finding'), finding(view))
   show(byId('followed'), followed(view))
@@ -128,6 +128,7 @@ function drawPanels(view) {
 // does maps each name to the handler for a click on an element with data-do="name".
 const does = {
   ...faulting,
+  ...copied.actions,
   choose(what) { page.chosen = page.chosen === what ? null : what },
   unchoose() {
     const opener = [...document.querySelectorAll('[data-do=choose]')].find(e => e.dataset.arg === page.chosen)
@@ -150,11 +151,6 @@ const does = {
   seek(n) { store.seek(Number(n)) },
   now() { store.seek(null) },
   decline() { page.offered = [] },
-  async copy() {
-    page.test = asTest(page.clicks)
-    page.copied = await copy(page.test)
-  },
-  forgetTest() { [page.test, page.clicks] = ['', []] },
 }
 
 for (const part of [...Object.values(parts), player]) Object.assign(does, part.actions)
@@ -251,7 +247,8 @@ function forget(topic) {
   if (page.played?.steps.some(isEnded)) page.played = null
   if (!topic || page.chosen?.includes(`${topic}-`)) page.chosen = null
   if (topic) return
-  Object.assign(page, { rules: [], clicks: [], test: '', trouble: '' })
+  Object.assign(page, { rules: [], trouble: '' })
+  copied.forget()
   followRules()
 }
 

@@ -29,6 +29,14 @@ cp "$examples/billing_test.go" .
 variant first_test.go 's/topic=receipts/topic=reciepts/'
 fails 'never happened: no request matched' "${lost[@]}"
 
+for copy in 'first_steps kafka.Address()' 'two_kills kafka.Addresses()...'; do
+  mkdir "${copy% *}"
+  copied "${copy% *}" go "client, err := kgo.NewClient(kgo.SeedBrokers(${copy#* }), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic(\"orders\")); \
+    if err == nil { defer client.Close(); err = client.ProduceSync(t.Context(), kgo.StringRecord(\"a\")).FirstErr() }; if err != nil { t.Fatal(err) }" |
+    sed 's|^import ($|&"github.com/twmb/franz-go/pkg/kgo"|' >"${copy% *}/copied_test.go"
+done
+go test -vet=off ./first_steps ./two_kills
+
 snippet go 'Keep your versions' go.md >main_test.go
 echo 'func TestAddress(t *testing.T) { if bootstrap == "" { t.Fail() } }' >>main_test.go
 PATH=$BINARIES/$(go env GOOS)-$(go env GOARCH):$PATH go test -vet=off main_test.go

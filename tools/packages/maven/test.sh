@@ -71,6 +71,12 @@ cp plain/src/test/java/orders/Clients.java embedded/src/test/java/orders
 cp "$examples/shop.jsonl" plain
 mutual_tls plain
 sed '1s/^/package orders; /' "$examples/AgainTest.java" >plain/src/test/java/orders/AgainTest.java
+for name in first_steps two_kills; do
+  copied $name java 'var text = new org.apache.kafka.common.serialization.StringSerializer(); try (var producer = '\
+'new org.apache.kafka.clients.producer.KafkaProducer<>(java.util.Map.of("bootstrap.servers", kafka.bootstrap()), text, text)) '\
+'{ producer.send(new org.apache.kafka.clients.producer.ProducerRecord<>("orders", "a")).get(); }' |
+    sed "1s/^/package orders; /; s/CopiedTest/Copied_${name}_Test/" >plain/src/test/java/orders/Copied_${name}_Test.java
+done
 billing orders
 # This one bills all orders, and then all again, as a service does that is restarted before it commits.
 billing duplicates 's/for \(var order : (orders.poll.*)\) \{/var all = \1; for (var twice : List.of(all, all)) for (var order : twice) {/'

@@ -28,7 +28,11 @@ sed "s/start(/&'--brokers', '3', /" billing.test.mjs >cluster.test.mjs
 { snippet js 'Create a topic with KafkaJS' strict.md; echo 'module.exports = createTopic'; } >create-topic.js
 snippet sh 'What it does not cover' strict.md | sed 's/^oncelog fault add //' >late-lookup.txt
 mutual_tls .
-node --test again.test.mjs arguments.test.js cluster.test.mjs listener.test.js lost.test.mjs package.test.js strict.test.js
+for name in first_steps two_kills; do
+  copied $name mjs "const p = new (await import('kafkajs')).Kafka({ brokers: kafka.bootstrap.split(',') }).producer(); await p.connect(); \
+    await p.send({ topic: 'orders', messages: [{ value: 'a' }] }); await p.disconnect()" >copied-$name.test.mjs
+done
+node --test copied-*.test.mjs again.test.mjs arguments.test.js cluster.test.mjs listener.test.js lost.test.mjs package.test.js strict.test.js
 killed node waits.js
 
 differs='Expected values to be strictly deep-equal'

@@ -54,6 +54,10 @@ mutual_tls .
 { grep '^import' test_billing.py; snippet python Python faults.md; } >test_lost_response.py
 { snippet python Python switch.md; echo 'def test_has_an_address(bootstrap_servers): assert ":" in bootstrap_servers'; } >test_session.py
 { grep '^import' test_billing.py; snippet python 'Send input from the test'; } >test_input.py
+for name in first_steps two_kills; do
+  copied $name py '    from kafka import KafkaProducer; KafkaProducer(bootstrap_servers=kafka.bootstrap).send("orders", b"a").get()' \
+    >test_copied_$name.py
+done
 pytest -q --disable-warnings -n 2 test_*.py
 killed pytest waits.py
 

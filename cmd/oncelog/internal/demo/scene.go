@@ -178,7 +178,8 @@ func (sc *Scene) Fault(line string) (id string) {
 func (sc *Scene) reportHits(id string) {
 	for reported := 0; ; {
 		err := sc.stage.faults.Wait(sc.ctx, id, int64(reported+1))
-		for _, hit := range sc.stage.faults.Hits(id)[reported:] {
+		hits := sc.stage.faults.Hits(id) // none after a reset
+		for _, hit := range hits[min(reported, len(hits)):] {
 			if reported++; reported == 1 || !sc.plan.Quiet {
 				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, hit.Outcome)
 			}

@@ -3,6 +3,7 @@ import { h } from '../dom.js'
 import { program, reach } from '../reach.js'
 import { ask } from '../server.js'
 import { plural, short } from '../words.js'
+import { copyButton } from './copied.js'
 import { more, option } from './sending.js'
 
 const longestTopic = 28 // characters in a legend
@@ -34,7 +35,6 @@ export const actions = {
   fault(rule, page) { return actions.inject(fill(rule), page) },
   async inject(rule, page) {
     await ask('POST', 'api/faults', { rule })
-    if (rule !== stepping) page.clicks.push(rule) // a test cannot press Next
     await askFaults(page)
   },
   async heal(id, page) {
@@ -69,7 +69,7 @@ export async function askFaults(page) {
 }
 
 export function faults(view, page) {
-  const { rules, clicks } = page, { store } = view, rare = !page.more.faults && 'more'
+  const { rules } = page, { store } = view, rare = !page.more.faults && 'more'
   if (!store.live.faults) return store.live.records && reach(store) === 'terminal' && [
     h('h2', {}, 'Faults'),
     h('p', { class: 'soft' }, 'To inject faults here, start the broker with ', h('code', {}, `${program(store)} dev --faults`), '.'),
@@ -87,8 +87,7 @@ export function faults(view, page) {
       h('button', { type: 'button', title: 'Each request that changes something waits until you press Next.', 'aria-pressed': String(Boolean(step)), 'data-do': step ? 'heal' : 'fault', 'data-arg': step ? step.id : stepping }, 'Hold requests'),
       h('button', { type: 'button', 'aria-disabled': !(step?.lasting > 0), 'data-do': 'next', 'data-arg': step?.id }, 'Next')),
     due.length > 0 && h('div', { class: 'rules', 'data-key': 'rules' }, due.map(tag)),
-    clicks.length > 0 &&
-      h('button', { type: 'button', class: 'plain', 'data-do': 'copy', 'data-key': 'copy' }, `Copy as test (${plural(clicks.length, 'fault')})`),
+    copyButton(store, rules),
   ]
 }
 
@@ -123,20 +122,3 @@ const quoted = value => /^[\w.-]+$/.test(value) ? value : JSON.stringify(value)
 
 // fill inserts the selected transactional id into a rule.
 const fill = rule => rule.replace('{txid}', () => quoted(document.getElementById('choose-txid').value))
-
-// asTest returns, for each rule, the line that adds it in a test.
-export const asTest = rules => rules.map(rule => `kafka.fault(${JSON.stringify(rule)})`).join('\n')
-
-// test shows the copied lines, and how to use them.
-export function test(text, copied) {
-  const hitsAnyTopic = text.split('\n').some(line => line.includes('api=Produce') && !line.includes('topic='))
-  return text && [
-    h('h2', {}, 'Your faults in a test'),
-    h('p', { class: 'what' }, copied ? 'This is in your clipboard.' : 'The browser did not allow copying. Select the text, and copy it.'),
-    h('pre', { tabindex: 0, 'aria-label': 'Lines for a test' }, text),
-    h('p', { class: 'what' }, 'Paste it into a test that uses oncelog’s package for Python or Java. In JavaScript, add ',
-      h('code', {}, 'await'), '. In Go, pass the rule to ', h('code', {}, 'server.Fault'), '.'),
-    hitsAnyTopic && h('p', { class: 'what' }, 'Add ', h('code', {}, 'topic='), ', or the fault can hit the input that your test writes.'),
-    h('button', { type: 'button', 'data-do': 'forgetTest' }, 'Close and start over'),
-  ]
-}

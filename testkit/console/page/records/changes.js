@@ -1,6 +1,8 @@
 // The buttons that change topics and groups, and that copy records as a fixture.
 import { h, make } from '../dom.js'
 import { ask } from '../server.js'
+import { program } from '../reach.js'
+import { plural } from '../words.js'
 import { go } from './address.js'
 import { sendAgain, sendNew } from './compose.js'
 import { button, checkbox, labeled, openDialog, paragraph, row } from './dialog.js'
@@ -19,8 +21,11 @@ export const recordButtons = record => buttons(
   cluster => ownState(cluster, record.topic) ? [] : [opener('Edit and send again', () => sendAgain(record))],
   opener('Copy as fixture', () => copyAsFixture([record])))
 
-// fixtureButton copies the records that a function returns at the time of the click.
-export const fixtureButton = records => buttons(() => [], opener('Copy rows as fixture', () => copyAsFixture(records())))
+// fixtureButton copies the page of the listing that a function returns at the time of the click.
+export const fixtureButton = listing => buttons(() => [], opener('Copy rows as fixture', () => {
+  const { page } = listing()
+  return copyAsFixture(page, `It has only the ${plural(page.length, 'row')} of this page. To copy whole topics, run oncelog save.`)
+}))
 
 export const groupButtons = name => buttons(() => [opener('Read again or skip', () => moveGroup(name), { title: 'Move the offsets' })])
 
@@ -77,10 +82,11 @@ function deleteTopic(name) {
   openDialog({ title: `Delete ${name}?`, fields: [paragraph({}, text)], action: 'Delete the topic', danger: true, submit })
 }
 
-async function copyAsFixture(records) {
+async function copyAsFixture(records, ...remarks) {
   if (records.length === 0) throw new Error('The table has no records.')
   const places = records.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
-  const { fixture, notes } = await ask('POST', 'api/fixture', { records: places })
+  const [{ fixture, notes }, live] = await Promise.all([ask('POST', 'api/fixture', { records: places }), ask('GET', 'api/state')])
+  const registry = /^{"topic":"_schemas"/m.test(fixture) ? ' --schema-registry' : ''
   const text = make(h('textarea', { rows: 10, readonly: true, class: 'mono', wrap: 'off' }))
   text.value = fixture
   const file = URL.createObjectURL(new Blob([fixture], { type: 'application/x-ndjson' }))
@@ -91,11 +97,12 @@ async function copyAsFixture(records) {
     text.select()
     if (!navigator.clipboard) throw new Error('The browser lets only localhost and https use the clipboard. Copy the selected text.')
     await navigator.clipboard.writeText(fixture)
-    return ['Copied. Save it as a file, and start from it: ', h('code', {}, 'oncelog dev --fixture FILE')]
+    return 'Copied. Save it as fixture.jsonl.'
   }
   const fields = [
-    paragraph({}, 'A test can start from this file: ', h('code', {}, 'oncelog reset --fixture fixture.jsonl')),
-    ...notes.map(note => paragraph({ class: 'note' }, note)), labeled('Fixture', text), row(download),
+    paragraph({}, 'Another broker can start from this file: ',
+      h('code', {}, `${program({ live })} dev --port 0${registry} --fixture fixture.jsonl`)),
+    ...[...remarks, ...notes].map(note => paragraph({ class: 'note' }, note)), labeled('Fixture', text), row(download),
   ]
   openDialog({ title: 'Copy as fixture', fields, action: 'Copy', submit }).addEventListener('close', () => URL.revokeObjectURL(file))
 }

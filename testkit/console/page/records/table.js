@@ -36,7 +36,7 @@ class Table {
     this.#element = element
     this.#parts = Object.fromEntries(['result', 'tools', 'listed', 'below', 'pager'].map(id => [id, make(h('div', { id }))]))
     element.append(...Object.values(this.#parts))
-    this.#parts.below.append(this.#parts.pager, fixtureButton(() => this.listing.page))
+    this.#parts.below.append(this.#parts.pager, fixtureButton(() => this.listing))
     this.#follow()
     on(window, 'hashchange', () => this.#follow())
     on(window, 'search-again', () => this.#restart())
