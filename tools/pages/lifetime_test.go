@@ -29,13 +29,13 @@ func TestThePageFollowsTheRulesOfCommands(t *testing.T) {
 	tb.quiet(t)
 }
 
-// explainCopy makes a duplicate with a fault, clicks it, and waits for an explanation that names the fault.
-func (tb *tab) explainCopy(t *testing.T, b broker, rule, words string) {
+// explainCopy makes a duplicate with a fault, clicks it, and waits for the explanation of oncelog why.
+func (tb *tab) explainCopy(t *testing.T, b broker, rule string) {
 	t.Helper()
 	breaks(t, b, rule)
 	send(tb.ctx, t, producer(t, b, "shop", kgo.DisableIdempotentWrite()), "twice")
 	tb.hit(t, `[data-partition="orders-0"] [data-twin]`)
-	tb.until(t, patience, words, fmt.Sprintf(`document.getElementById('why').innerText.includes(%q)`, words))
+	tb.saysSame(t, b, "A duplicate of offset 0")
 }
 
 // After a restart, the page has no rule, explanation or event of the earlier process, even if the
@@ -52,7 +52,7 @@ func TestARestartEndsWhatThePageRemembers(t *testing.T) {
 			t.Fatal(err)
 		}
 		port, tb = address.Port(), open(parent, chromium, b.Console+"#view=logs", looks[2])
-		tb.explainCopy(t, b, "lose-response api=Produce", "lose-response")
+		tb.explainCopy(t, b, "lose-response api=Produce")
 		tb.choose(t, "send-value", "mine")
 		tb.press(t, "Lose it")
 		tb.untilRules(t, "drop")
@@ -64,7 +64,7 @@ func TestARestartEndsWhatThePageRemembers(t *testing.T) {
 		b := again(t)
 		tb.untilRules(t, "")
 		tb.until(t, patience, "an empty log", `!document.querySelector('#lanes .batch, #why, #status .bad')`)
-		tb.explainCopy(t, b, "duplicate api=Produce", "duplicate api=Produce")
+		tb.explainCopy(t, b, "duplicate api=Produce")
 		tb.hit(t, "#to-records")
 	})
 	b := again(t)
@@ -104,6 +104,23 @@ func TestAResetOrADeletionEndsTheHistoryOfATopic(t *testing.T) {
 		}
 	}
 	tb.quiet(t)
+}
+
+// Equal records are no copies of each other just because those at their offsets were before a reset.
+func TestAResetEndsTheMarksOfCopies(t *testing.T) {
+	t.Parallel()
+	tb, b := watch(t, "--faults")
+	breaks(t, b, "lose-response api=Produce")
+	send(tb.ctx, t, producer(t, b, "shop", kgo.DisableIdempotentWrite()), "same")
+	tb.until(t, patience, "the copy", `document.querySelector('#lanes [data-twin]')`)
+	printed(t, b, "reset")
+	client := producer(t, b, "shop", kgo.DisableIdempotentWrite(), kgo.AllowAutoTopicCreation())
+	for range 3 {
+		send(tb.ctx, t, client, "same")
+	}
+	fresh := open(t, browse(t), b.Console+"#view=logs", looks[2])
+	fresh.until(t, patience, "three records, and no copy",
+		`document.querySelectorAll('#lanes .batch').length === 3 && !document.querySelector('#lanes [data-twin]')`)
 }
 
 func TestAResetEndsTheTransactionOfThePage(t *testing.T) {

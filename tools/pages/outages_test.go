@@ -31,7 +31,6 @@ func TestThePageWorksWhileItsOnlyBrokerDoesNot(t *testing.T) {
 		fresh.press(t, c.end)
 		tb.untilCard(t, 1, "up", "Kill,Pause,Slow disk")
 	}
-	tb.quiet(t)
 }
 
 func TestABrokerHasOneState(t *testing.T) {

@@ -99,13 +99,14 @@ export async function follow(store, rulesChanged) {
 function counter(store) {
   let known = '', timer = 0
   async function count() {
+    if (store.live.stale) return known = '' // the next snapshot from a broker asks again
     const { topics } = await ask('GET', 'api/overview').catch(() => ({})) // the header reports a server that fails
     store.counts = new Map(topics?.map(t => [t.name, t]))
     store.changed()
   }
   return () => {
     const logs = store.live.topics.filter(isUserTopic).flatMap(t => t.partitions.filter(p => p.leo > 0).map(p => [t.id, p.start, p.hw]))
-    if (!store.live.live || store.live.saved || store.live.stale || String(logs) === known) return
+    if (!store.live.live || store.live.saved || String(logs) === known) return
     known = String(logs)
     clearTimeout(timer)
     timer = setTimeout(count, countAfter)
