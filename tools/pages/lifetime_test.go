@@ -34,7 +34,9 @@ func (tb *tab) explainCopy(t *testing.T, b broker, rule string) {
 	t.Helper()
 	breaks(t, b, rule)
 	send(tb.ctx, t, producer(t, b, "shop", kgo.DisableIdempotentWrite()), "twice")
+	eval[any](t, tb, `performance.clearResourceTimings(), 0`)
 	tb.hit(t, `[data-partition="orders-0"] [data-twin]`)
+	tb.until(t, patience, "a new explanation", `performance.getEntriesByType('resource').some(e => e.name.includes('/api/why?'))`)
 	tb.saysSame(t, b, "A duplicate of offset 0")
 }
 

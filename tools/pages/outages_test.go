@@ -26,6 +26,7 @@ func TestThePageWorksWhileItsOnlyBrokerDoesNot(t *testing.T) {
 		fresh := open(t, browse(t), b.Console, looks[2])
 		fresh.untilCard(t, 1, c.state, c.buttons)
 		fresh.until(t, patience, "the record", `document.querySelector('#lanes .batch')`)
+		fresh.untilText(t, "#lists", "Not known.")
 		fresh.judge(t)
 		fresh.keepLooks(t, "no-broker-"+c.state)
 		fresh.press(t, c.end)

@@ -68,7 +68,8 @@ export class View {
 
   // isUnread reports whether a partition of an internal topic has no leader that responds. If it was empty, only a warning names it.
   isUnread(topic) {
-    const { topics, warnings } = this.state
+    const { topics, warnings, stale } = this.state
+    if (stale) return true
     const unread = p => p.hw < 0 || !this.isLed(p)
     return topics.some(t => t.name === topic && t.partitions.some(unread)) || Boolean(warnings?.some(text => text.includes(`${topic}-`)))
   }

@@ -32,8 +32,8 @@ export function offered(view, rules) {
 // wayBack lists the brokers while none responds, each with the button that ends its fault.
 const wayBack = view => [
   h('p', { class: 'bad' }, 'No broker responds.'),
-  view.state.nodes.map(node =>
-    h('p', { 'data-key': node.id }, `Broker ${node.id}: ${stateOf(view, node)} `, endButton(view.store, node))),
+  h('ul', {}, view.state.nodes.map(node =>
+    h('li', { 'data-key': node.id }, `Broker ${node.id}: ${stateOf(view, node)} `, endButton(view.store, node)))),
 ]
 
 // welcome explains the page and the first steps, until the first record is written.
