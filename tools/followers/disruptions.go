@@ -29,6 +29,8 @@ type disruption struct {
 	failover bool
 	rounds   []breakdown
 
+	outlastsSessions bool // the outage is longer than the session timeout of Sarama, if that runs
+
 	timeout time.Duration // of the clients' requests; 0 keeps their defaults
 	limit   time.Duration // replaces resumeLimit
 }
@@ -48,7 +50,10 @@ var disruptions = []disruption{
 	},
 	{name: "full-disk", brokers: 3, failover: true, rounds: []breakdown{{addRule("fail-disk as=full"), clearRules}}},
 	{name: "failing-disk", brokers: 3, failover: true, rounds: []breakdown{{addRule("fail-disk"), clearRules}}},
-	{name: "no-majority", brokers: 3, processes: true, quick: true, rounds: []breakdown{{(*serviceTrial).killOthers, act("restart", 2, 3)}}},
+	{
+		name: "no-majority", brokers: 3, processes: true, quick: true, outlastsSessions: true,
+		rounds: []breakdown{{(*serviceTrial).killOthers, act("restart", 2, 3)}},
+	},
 	{name: "restarts", brokers: 1, quick: true, rounds: append(slices.Repeat([]breakdown{busyRestart}, 6), crash)},
 }
 
@@ -114,7 +119,7 @@ func (t *serviceTrial) restartWhileBusy(ctx context.Context) error {
 	if err := addRule("slow-disk by=50ms")(t, ctx); err != nil {
 		return err
 	}
-	for _, library := range t.libraries {
+	for _, library := range t.librariesWith(transactor) {
 		err := waitFor(ctx, "a transaction of "+library+" waits for the slow disk", func() (bool, error) {
 			all, err := t.services.results()
 			return slices.ContainsFunc(all, func(s service) bool { return s.library == library && s.isInTransactionFor(slowTransaction) }), err

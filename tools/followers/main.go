@@ -1,7 +1,7 @@
 // Command followers checks with real clients that consumers with client.rack read from the follower in their rack, and that
 // they go on without a gap, a reset or an aborted record when it fails. It also checks the dead letters of Java's share consumer.
 // With -producers, it checks instead that no outage makes a new producer of confluent-kafka or Java fail or lose a record, and that
-// services of Java, confluent-kafka and aiokafka get through each kind of outage. A service is a consumer or a transactional
+// services of five libraries get through each kind of outage. A service is a consumer or a transactional
 // producer that runs as in an application; docs/results/outages.md has the method of that part.
 // run.sh installs the clients and runs it in this directory.
 //
@@ -55,7 +55,7 @@ var (
 	clients     = flag.String("clients", "", "the client libraries, separated by commas (default: all)")
 	trials      = flag.String("trials", "", "what to check, separated by commas (default: all)")
 	producers   = flag.Bool("producers", false, "check short-lived producers and services in outages, instead of followers")
-	quick       = flag.Bool("quick", false, "with -producers, cause each outage once, and by default only those of CI")
+	quick       = flag.Bool("quick", false, "with -producers, cause each outage once, and by default only as in CI")
 	stepTimeout = flag.Duration("patience", 2*time.Minute, "how long each step may take")
 )
 
@@ -64,7 +64,8 @@ var (
 	allTrials  = []string{"kill", "pause", "isolate", "dead-letters"}
 
 	producerClients = []string{"librdkafka", "java"}
-	serviceClients  = []string{"librdkafka", "java", "aiokafka"}
+	quickClients    = []string{"librdkafka", "java", "aiokafka"}
+	serviceClients  = append(slices.Clone(quickClients), "kafka-python", "sarama")
 )
 
 // logsDir is where a failed run leaves its files. The workflows upload that directory.
@@ -117,6 +118,9 @@ func selection() (names, kinds []string, err error) {
 	knownClients, knownTrials := allClients, allTrials
 	if *producers {
 		knownClients, knownTrials = serviceClients, nil
+		if *quick && *clients == "" {
+			knownClients = quickClients
+		}
 		for _, s := range situations {
 			if s.quick || !*quick || *trials != "" {
 				knownTrials = append(knownTrials, s.name)
@@ -151,6 +155,7 @@ func planTrial(ctx context.Context, kind string, names []string) (flags []string
 	}
 	if *producers {
 		d := disruptions[slices.IndexFunc(disruptions, func(d disruption) bool { return d.name == kind })]
+		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return len(rolesOf(name, d.name)) == 0 })
 		return d.devFlags(), func(c *cluster) error { return tryServices(ctx, c, d, names) }
 	}
 	flags = []string{"--brokers", "3", "--racks", strings.Join(racks, ","), "--faults"}

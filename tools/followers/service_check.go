@@ -14,6 +14,7 @@ const (
 	skipped = "skipped records"
 	stalled = "did not go on in time"
 	gotErr  = "got an error"
+	removed = "lost a membership"
 	missed  = "the outages missed a role"
 )
 
@@ -69,10 +70,11 @@ func checkServices(seen serviceRun, libraries []string) (verdicts []serviceVerdi
 				v.checkOffsets(seen, s)
 				v.checkTransactions(s, stored)
 				v.checkErrors(seen, s)
+				v.checkMembership(s)
 				v.checkProgress(seen, s)
 			}
 		}
-		for _, r := range []role{member, joiner, newcomer, assigner, transactor} {
+		for _, r := range rolesOf(library, seen.disruption) {
 			if v.met[r] == 0 {
 				v.problems[missed] = append(v.problems[missed], string(r))
 			}
@@ -151,6 +153,13 @@ func (v *serviceVerdict) checkErrors(seen serviceRun, s service) {
 		} else {
 			v.problems.add(gotErr, s, e.detail)
 		}
+	}
+}
+
+// checkMembership requires that a member stays in its group.
+func (v *serviceVerdict) checkMembership(s service) {
+	if e, wasRemoved := s.first("removed"); wasRemoved {
+		v.problems.add(removed, s, e.detail)
 	}
 }
 

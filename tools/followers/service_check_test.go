@@ -87,6 +87,7 @@ func TestCheckServices(t *testing.T) {
 		{"a gap", func(r *serviceRun) { r.add(member, records(26, 8)[2]) }, skipped},
 		{"a start behind the committed offset", func(r *serviceRun) { r.keep(assigner, 1, records(25, 6)...) }, skipped},
 		{"an error", func(r *serviceRun) { r.add(joiner, at(26, "failed", "poll: Unexpected error in join group response")) }, gotErr},
+		{"a removed member", func(r *serviceRun) { r.add(member, at(26, "removed", "member-1")) }, removed},
 
 		{"a member stands still", func(r *serviceRun) { r.keep(member, 5) }, stalled},
 		{"a member reads, but does not commit", func(r *serviceRun) { r.keep(member, 8) }, stalled},
@@ -113,12 +114,32 @@ func TestCheckServices(t *testing.T) {
 		{"a member has not worked before", func(r *serviceRun) { r.keep(member, 1, append(records(25, 5), commit(25))...) }, missed},
 		{"a joiner has joined before", func(r *serviceRun) { r.keep(joiner, 1, slices.Clone((*r.events(member))[1:])...) }, missed},
 	} {
-		for _, library := range serviceClients {
+		for _, library := range quickClients { // these run all roles
 			t.Run(c.name+"/"+library, func(t *testing.T) {
 				seen := goodServices(library)
 				c.change(&seen)
 				checkFindings(t, seen, library, slices.DeleteFunc([]string{c.want}, func(s string) bool { return s == "" }), nil)
 			})
+		}
+	}
+}
+
+func TestEachRoleOfALibraryMustMeetAnOutage(t *testing.T) {
+	for _, library := range serviceClients {
+		for _, d := range disruptions {
+			for _, r := range []role{member, joiner, newcomer, assigner, transactor} {
+				t.Run(fmt.Sprint(library, "/", d.name, "/", r), func(t *testing.T) {
+					seen := goodServices(library)
+					seen.disruption = d.name
+					c := &seen.checkpoints[0]
+					c.services = slices.DeleteFunc(c.services, func(name string) bool { return name == string(r) })
+					var want []string
+					if slices.Contains(rolesOf(library, d.name), r) {
+						want = []string{missed}
+					}
+					checkFindings(t, seen, library, want, nil)
+				})
+			}
 		}
 	}
 }

@@ -1,4 +1,4 @@
-"""The services of confluent-kafka and aiokafka. services.go describes their I/O."""
+"""The services of the libraries for Python. services.go describes their I/O."""
 
 import asyncio
 import contextlib
@@ -15,6 +15,7 @@ from typing import Any
 
 import aiokafka
 import confluent_kafka
+import kafka
 
 from producers import describe, report, retry
 
@@ -130,12 +131,37 @@ def transact_librdkafka(service: Service, values: Iterator[str]) -> None:
         time.sleep(PAUSE_SECONDS)
 
 
-def run_librdkafka(service: Service) -> None:
+def transact_kafka_python(service: Service, values: Iterator[str]) -> None:
+    producer = kafka.KafkaProducer(
+        bootstrap_servers=BOOTSTRAP.split(","),
+        client_id=service.name,
+        transactional_id=service.name,
+        reconnect_backoff_max_ms=1000,  # Java's default
+    )
+    with contextlib.closing(producer):
+        producer.init_transactions()
+        while service.is_running():
+            producer.begin_transaction()
+            service.report("began", value := next(values))
+            result = "aborted"
+            with service.reporting("transaction"):
+                producer.send("payments", value.encode()).get()
+                producer.commit_transaction()
+                result = "committed"
+            if result == "aborted":
+                producer.abort_transaction()
+            service.report(result, value)
+            time.sleep(PAUSE_SECONDS)
+
+
+def run_in_thread(service: Service) -> None:
     service.report("started")
     values = service.values()
     while service.is_running():
         with service.reporting("client"):
-            if service.role == "transactor":
+            if LIBRARY == "kafka-python":
+                transact_kafka_python(service, values)
+            elif service.role == "transactor":
                 transact_librdkafka(service, values)
             else:
                 consume_librdkafka(service)
@@ -227,7 +253,7 @@ def main() -> None:
             task = asyncio.run_coroutine_threadsafe(run_aiokafka(service), loop)
             running.append(task)
         else:
-            threading.Thread(target=run_librdkafka, args=[service], daemon=True).start()
+            threading.Thread(target=run_in_thread, args=[service], daemon=True).start()
 
 
 if __name__ == "__main__":

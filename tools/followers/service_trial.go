@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	transactorsEach = 3               // for each library
-	downTime        = 3 * time.Second // an outage lasts at least so long after its newcomers have started
+	transactorsEach = 3                // for each library
+	downTime        = 3 * time.Second  // an outage lasts at least so long after its newcomers have started
+	saramaSession   = 10 * time.Second // Sarama's default, and the shortest session timeout of the services
 )
 
 // assignerGaps has the times between the assigners of one library and protocol, from just before an outage. A failover can be over
@@ -74,10 +75,10 @@ func tryServices(ctx context.Context, c *cluster, d disruption, libraries []stri
 
 // perform starts the members and the transactors, causes the outages, and stops the transactors.
 func (t *serviceTrial) perform(ctx context.Context) (err error) {
-	members := launches(t.libraries, member, 0)
+	members := t.launches(member, 0)
 	var transactors []launch
 	for n := range transactorsEach {
-		transactors = append(transactors, launches(t.libraries, transactor, n)...)
+		transactors = append(transactors, t.launches(transactor, n)...)
 	}
 	if err := errors.Join(t.commitFirstOffset(ctx, probeID), t.prepareGroups(ctx, members)); err != nil {
 		return err
@@ -103,6 +104,12 @@ func (t *serviceTrial) perform(ctx context.Context) (err error) {
 	return nil
 }
 
+// librariesWith returns the libraries that run a role in this trial.
+func (t *serviceTrial) librariesWith(r role) []string {
+	lacks := func(library string) bool { return !slices.Contains(rolesOf(library, t.disruption.name), r) }
+	return slices.DeleteFunc(slices.Clone(t.libraries), lacks)
+}
+
 func (t *serviceTrial) prepareGroups(ctx context.Context, all []launch) error {
 	for _, l := range all {
 		if err := t.commitFirstOffset(ctx, l.name); err != nil {
@@ -120,7 +127,7 @@ func (t *serviceTrial) start(all []launch) error {
 // round causes outage number n, waits until the services have gone on, and stops those that it has started.
 func (t *serviceTrial) round(ctx context.Context, n int, b breakdown) error {
 	earlier := len(t.running)
-	joiners, newcomers := launches(t.libraries, joiner, n), launches(t.libraries, newcomer, n)
+	joiners, newcomers := t.launches(joiner, n), t.launches(newcomer, n)
 	if err := t.prepareGroups(ctx, slices.Concat(joiners, newcomers)); err != nil {
 		return err
 	}
@@ -128,7 +135,7 @@ func (t *serviceTrial) round(ctx context.Context, n int, b breakdown) error {
 		return err
 	}
 	stopAssigners := t.keepAssigning(n)
-	served, err := t.disturb(ctx, b, slices.Concat(newcomers, launches(t.libraries, assigner, n)))
+	served, err := t.disturb(ctx, b, slices.Concat(newcomers, t.launches(assigner, n)))
 	if err = errors.Join(err, stopAssigners()); err != nil {
 		return err
 	}
@@ -191,7 +198,7 @@ func (t *serviceTrial) keepAssigning(n int) (stop func() error) {
 	stopped := make(chan struct{})
 	starter.Go(func() {
 		for i := 0; i < len(assignerGaps) && err == nil; i++ {
-			more := launches(t.libraries, assigner, fmt.Sprintf("%d.%d", n, i))
+			more := t.launches(assigner, fmt.Sprintf("%d.%d", n, i))
 			started, err = append(started, more...), t.services.start(more)
 			select {
 			case <-stopped:
@@ -225,6 +232,9 @@ func (t *serviceTrial) disturb(ctx context.Context, b breakdown, late []launch) 
 		return served, err
 	}
 	down := time.After(downTime)
+	if t.disruption.outlastsSessions && slices.Contains(t.libraries, "sarama") {
+		down = time.After(saramaSession + downTime)
+	}
 	if t.disruption.failover {
 		served, err = t.resume(ctx, victim)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +24,31 @@ const (
 )
 
 // protocols has the group protocols of each client library.
-var protocols = map[string][]string{"java": {"classic", "consumer"}, "librdkafka": {"classic", "consumer"}, "aiokafka": {"classic"}}
+var protocols = map[string][]string{
+	"java": {"classic", "consumer"}, "librdkafka": {"classic", "consumer"},
+	"aiokafka": {"classic"}, "kafka-python": {"classic"}, "sarama": {"classic"},
+}
+
+// rolesOf returns the roles that a library runs in a disruption. They can be none:
+//
+//   - kafka-python's transactors hang if they cannot connect to their coordinator, also on Kafka. Its
+//     consumers raise an error when a connection closes.
+//   - Sarama keeps sending its heartbeats to a coordinator that does not respond.
+func rolesOf(library, disruption string) []role {
+	switch library {
+	case "kafka-python":
+		if slices.Contains([]string{"kill", "pause", "restarts"}, disruption) {
+			return nil
+		}
+		return []role{transactor}
+	case "sarama":
+		if disruption == "pause" {
+			return nil
+		}
+		return []role{member, newcomer, transactor}
+	}
+	return []role{member, joiner, newcomer, assigner, transactor}
+}
 
 // A service is one consumer or transactional producer, with all that it has told its application.
 type service struct {
@@ -58,8 +84,9 @@ func (s service) isInTransactionFor(d time.Duration) bool {
 	return last >= 0 && s.events[last].what == "began" && time.Since(s.events[last].at) >= d
 }
 
-// services runs Services.java or service_clients.py for each library, with the arguments LIBRARY BOOTSTRAP TIMEOUT. TIMEOUT is the
-// timeout of requests in milliseconds, or 0 for the library's defaults. These programs read two commands:
+// services runs Services.java, service_clients.py or ../interop/go/services for each library, with
+// the arguments LIBRARY BOOTSTRAP TIMEOUT. TIMEOUT is the timeout of requests in milliseconds, or 0
+// for the library's defaults. These programs read two commands:
 //
 //	start NAME ROLE PROTOCOL GROUP  starts a service
 //	stop NAME                       lets it finish its commit, and close
@@ -70,6 +97,7 @@ func (s service) isInTransactionFor(d time.Duration) bool {
 // committed after the synchronous commit that follows each batch. An assigner commits nothing, and ends when it has a record of each
 // partition. A transactor writes one record to payments in each transaction, and prints "began VALUE", and then "committed VALUE" or
 // "aborted VALUE". If it cannot abort, it continues with a new producer.
+// A member of Sarama prints "removed ID" when it finds that its coordinator has removed it.
 type services struct {
 	processes map[string]*clientProcess // by library
 
@@ -81,9 +109,9 @@ type services struct {
 func startServices(ctx context.Context, c *cluster, libraries []string, timeout time.Duration) (*services, error) {
 	s := &services{processes: map[string]*clientProcess{}, byName: map[string]*service{}}
 	for _, library := range libraries {
-		args := []string{*python, "-B", "service_clients.py"}
-		if library == "java" {
-			args = loggingJavaCommand(javaLogLevel+"=warn", javaLogLevel+".clients.consumer.internals=info", "Services")
+		args, err := serviceCommand(ctx, c, library)
+		if err != nil {
+			return nil, errors.Join(err, s.kill(nil))
 		}
 		args = append(args, library, c.Bootstrap, fmt.Sprint(timeout.Milliseconds()))
 		p, err := startClientProcess(ctx, c, library, args, s.note)
@@ -93,6 +121,23 @@ func startServices(ctx context.Context, c *cluster, libraries []string, timeout 
 		s.processes[library] = p
 	}
 	return s, nil
+}
+
+// serviceCommand returns the command that runs the services of a library. It builds that of Sarama,
+// so that a run without Sarama need not compile it.
+func serviceCommand(ctx context.Context, c *cluster, library string) ([]string, error) {
+	switch library {
+	case "java":
+		return loggingJavaCommand(javaLogLevel+"=warn", javaLogLevel+".clients.consumer.internals=info", "Services"), nil
+	case "sarama":
+		program := filepath.Join(filepath.Dir(c.dir), "sarama")
+		build := exec.CommandContext(ctx, "go", "build", "-C", "../interop/go", "-o", program, "./services")
+		if output, err := build.CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("build the services of Sarama: %w: %s", err, output)
+		}
+		return []string{program}, nil
+	}
+	return []string{*python, "-B", "service_clients.py"}, nil
 }
 
 // kill ends the processes. Those of the libraries in stalled first add their stacks to their logs.
@@ -109,7 +154,7 @@ func (s *services) note(line string, now time.Time) error {
 	e := event{at: now}
 	e.what, e.detail, _ = strings.Cut(rest, " ")
 	switch e.what {
-	case "started", "began", "committed", "aborted", "failed", "done":
+	case "started", "began", "committed", "aborted", "removed", "failed", "done":
 	case "record":
 		var millis int64
 		if _, err := fmt.Sscan(e.detail, &e.partition, &e.offset, &millis); err != nil || e.partition < 0 || e.partition >= partitions {
@@ -136,9 +181,10 @@ type launch struct {
 	protocol      string
 }
 
-// launches returns a service with a role for each library and each of its protocols. Their names end with suffix.
-func launches(libraries []string, r role, suffix any) (all []launch) {
-	for _, library := range libraries {
+// launches returns a service for each library that runs the role, and each of its protocols. Their
+// names end with suffix.
+func (t *serviceTrial) launches(r role, suffix any) (all []launch) {
+	for _, library := range t.librariesWith(r) {
 		for _, protocol := range protocols[library] {
 			name := fmt.Sprintf("%s-%s-%s-%v", library, protocol, r, suffix)
 			switch {
