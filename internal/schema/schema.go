@@ -189,8 +189,8 @@ func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
 	return &Schema{Kind: s.Kind, language: chosen, references: s.references}, nil
 }
 
-// DecodeWithDates is like Decode, but writes Avro's dates, times and timestamps in the form of ISO 8601, which Encode does
-// not accept. It returns nil if the schema has none of these types.
+// DecodeWithDates is like Decode, but writes Avro's dates, times and timestamps in the form of ISO 8601, which Encode also
+// accepts. It returns nil if the schema has none of these types.
 func (s *Schema) DecodeWithDates(payload []byte) ([]byte, error) {
 	if one, ok := s.language.(*avro.Schema); ok {
 		return one.DecodeWithDates(payload)

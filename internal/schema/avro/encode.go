@@ -44,6 +44,10 @@ func (e *encoder) write(of *node, value *ordered.Value) error {
 }
 
 func (e *encoder) value(of *node, value *ordered.Value) error {
+	if number, isTime := e.timeIn(of, value); isTime {
+		e.long(number)
+		return nil
+	}
 	numeric := value.Kind == ordered.Number || value.Kind == ordered.String
 	switch {
 	case of.kind == "union":
@@ -81,6 +85,14 @@ func (e *encoder) value(of *node, value *ordered.Value) error {
 		return e.record(of, value)
 	}
 	return nil
+}
+
+// timeIn returns the number for a date or a time that is written as text, and reports whether value is one of the type of.
+func (e *encoder) timeIn(of *node, value *ordered.Value) (number int64, ok bool) {
+	if value.Kind != ordered.String || e.inDefault {
+		return 0, false
+	}
+	return of.timeNumber(value.Content)
 }
 
 // long writes a number in Avro's zig-zag encoding, which is also that of encoding/binary.

@@ -93,8 +93,8 @@ func (s *Schema) Decode(payload []byte) ([]byte, error) {
 	return s.decode(payload, false)
 }
 
-// DecodeWithDates is like Decode, but writes dates, times and timestamps in the form of ISO 8601, which Encode does not
-// accept. It returns nil if the schema has none of these types.
+// DecodeWithDates is like Decode, but writes dates, times and timestamps in the form of ISO 8601, which Encode also
+// accepts. It returns nil if the schema has none of these types.
 func (s *Schema) DecodeWithDates(payload []byte) ([]byte, error) {
 	if !s.hasTimes {
 		return nil, nil

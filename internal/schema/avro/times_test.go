@@ -33,5 +33,31 @@ func TestDatesAsText(t *testing.T) {
 		if got, err := s.DecodeWithDates(binary.AppendVarint([]byte{0}, c.number)); string(got) != c.want || err != nil {
 			t.Errorf("%+v: %s, %v", c, got, err)
 		}
+		if got, err := s.Encode([]byte(c.want)); c.want != "" && string(got) != string(binary.AppendVarint([]byte{0}, c.number)) {
+			t.Errorf("%+v is encoded as %x, %v", c, got, err)
+		}
+	}
+}
+
+func TestTextIsATimeOnlyIfItFitsExactlyAndNothingElse(t *testing.T) {
+	const date, millis = `{"type":"int","logicalType":"date"}`, `{"type":"long","logicalType":"timestamp-millis"}`
+	for _, c := range []struct{ schema, text, want string }{
+		{date, `"1970-01-02"`, "\x02"},
+		{millis, `"1970-01-01T01:00:00+01:00"`, "\x00"},
+		{`[` + date + `,"string"]`, `"1970-01-02"`, "\x02\x141970-01-02"},
+		{`["double",` + date + `]`, `"1970-01-02"`, "\x02\x02"},
+		{date, `"2026-02-30"`, ""},
+		{millis, `"1970-01-01T00:00:00.0001Z"`, ""},
+		{millis, `"1970-01-01T00:00:00"`, ""},
+		{`{"type":"long","logicalType":"timestamp-nanos"}`, `"9999-01-01T00:00:00Z"`, ""},
+		{`"int"`, `"1970-01-02"`, ""},
+	} {
+		s, err := Parse(c.schema, nil, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.Encode([]byte(c.text)); (err != nil) != (c.want == "") || err == nil && string(got) != c.want {
+			t.Errorf("%+v: %q, %v", c, got, err)
+		}
 	}
 }

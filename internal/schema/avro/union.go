@@ -33,6 +33,9 @@ func (e *encoder) union(of *node, value *ordered.Value) error {
 // choose returns the branch of the union of for a value, or a choice with an error if none or several fit. tried
 // reports whether it has test-encoded the value with that branch, which it skips if there is only one candidate.
 func (e *encoder) choose(of *node, value *ordered.Value) (chosen choice, tried bool) {
+	if branch, isTime := e.timeBranch(of, value); isTime {
+		return choice{branch: branch}, true
+	}
 	named := -1
 	if len(value.Members) == 1 && !e.inDefault {
 		if position, found := of.positions[value.Members[0].Key]; found {
@@ -58,6 +61,19 @@ func (e *encoder) choose(of *node, value *ordered.Value) (chosen choice, tried b
 		e.choices[key] = chosen
 	}
 	return chosen, true
+}
+
+// timeBranch returns the branch of a union for a date or a time that is written as text, unless another branch accepts that text.
+func (e *encoder) timeBranch(of *node, value *ordered.Value) (branch int, ok bool) {
+	if value.Kind != ordered.String {
+		return 0, false
+	}
+	for _, i := range of.byKind[ordered.Number] {
+		if _, isTime := e.timeIn(of.branches[i], value); isTime {
+			return i, !slices.ContainsFunc(of.byKind[ordered.String], func(j int) bool { return e.try(of.branches[j], value) == nil })
+		}
+	}
+	return 0, false
 }
 
 // try returns the error that encoding value as the type of would cause, and discards the output.
