@@ -82,8 +82,8 @@ func (h *historian) past(n *recordNarrator, p position, commits []*history.Commi
 		n.addf("It committed an offset after this one before the record was written, so it may have skipped it.")
 		return "unknown"
 	case e.Generation < 0 && e.TransactionalID == "":
-		n.addf("The commit came from the client %s, which is no member of the group: a tool that moves offsets, "+
-			"or a consumer that assigns its own partitions.", e.Who())
+		n.addf("The commit that passed the record, of offset %d, came from the client %s, which is no member of the group: "+
+			"a tool that moves offsets, or a consumer that assigns its own partitions.", e.Offset, e.Who())
 		return "set"
 	case passed == 0 && !h.ranSinceStoring(p.group.Name, e.Event):
 		if h.isSentKnown(p) {

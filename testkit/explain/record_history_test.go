@@ -306,6 +306,7 @@ func TestHistoryOfGroups(t *testing.T) {
 		late(1)
 		s.member("busy", kgo.NewOffset().AtStart())
 		s.setOffset("by-hand", 0, 2)
+		s.setOffset("by-hand", 0, 3)
 		s.setOffset("next", 0, 1)
 		s.setOffset("elsewhere", 1, 0)
 		s.setOffset("beyond", 0, 99)
@@ -313,7 +314,7 @@ func TestHistoryOfGroups(t *testing.T) {
 		s.setOffset("back", 0, 0)
 		want := map[string][2]string{
 			"billing": {"passed", "member billing-1 committed"}, "late": {"began_past", "offset is 3"},
-			"by-hand": {"set", "no member"},
+			"by-hand": {"set", "offset is 3. The commit that passed the record, of offset 2, came from"},
 			"next":    {"before", "is its next"}, "back": {"rewound", "moved back"},
 			"early":     {"unknown", "before the record was written"},
 			"elsewhere": {"none", "no committed offset"}, "busy": {"none", "no committed offset"}, "beyond": {"unknown", "beyond the end"},
