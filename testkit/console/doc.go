@@ -28,7 +28,7 @@
 //	GET  /api/demos             the demos that can be run; POST /api/demos/{name} runs one, whose steps are
 //	                            server-sent events. ?pace=step waits after each explanation for
 //	                            POST /api/demos/{name}/next?step=N, and POST /api/demos/{name}/stop ends it
-//	DELETE /api/demos/topics    deletes the topics and groups that demos have left, and those of each ?lesson=
+//	DELETE /api/demos/topics    deletes topics and groups that demos and lessons have left, which GET lists
 //	POST /api/records           produces the records of a Send with a producer of the server, and returns a Sent;
 //	                            POST /api/records/commit and /api/records/abort end a transaction that was left open
 //	GET  /api/records?topic=    server-sent events: each record that a consumer of the server gets, as a ReadRecord, and

@@ -136,7 +136,7 @@ func (s *Server) serveRecord(w http.ResponseWriter, r *http.Request) {
 }
 
 func parseFind(raw string) (q search.Query, follow bool, err error) {
-	p := parseParameters(raw, "topic", "partition", "q", "key", "limit", "cursor", "at_time", "at_offset", "oldest", "follow")
+	p := parseParameters(raw, "topic", "partition", "q", "key", "limit", "cursor", "at_time", "at_offset", "oldest", "after", "follow")
 	q = search.Query{
 		Topics: p.Values["topic"], Text: p.Get("q"), Cursor: p.Get("cursor"), Limit: defaultFindLimit, Form: search.Brief,
 		AtTime: p.number("at_time", 0, math.MaxInt64), AtOffset: p.number("at_offset", 0, math.MaxInt64),
@@ -150,6 +150,7 @@ func parseFind(raw string) (q search.Query, follow bool, err error) {
 	if p.Has("key") {
 		q.Key = new(p.Get("key"))
 	}
+	q.After = p.Get("after")
 	q.Oldest, follow = p.flag("oldest"), p.flag("follow")
 	return q, follow, p.err
 }

@@ -99,7 +99,11 @@ func (c *clients) serveSend(w http.ResponseWriter, r *http.Request) {
 	req := newSend()
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSend))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&req); err != nil {
+	err := decoder.Decode(&req)
+	if _, isLarge := errors.AsType[*http.MaxBytesError](err); isLarge {
+		fail(w, http.StatusBadRequest, fmt.Sprintf("the key and the value are too large: they can have at most %d bytes here", maxSend))
+		return
+	} else if err != nil {
 		fail(w, http.StatusBadRequest, fmt.Sprintf("the body must be JSON of at most %d bytes, such as {\"topic\": \"orders\", \"value\": \"order-1\"}: %v", maxSend, err))
 		return
 	}

@@ -152,6 +152,7 @@ func (r *Run) seekTime(ctx context.Context, millis int64) {
 			later = append(later, p)
 		}
 	})
+	r.markNewer()
 	slices.SortStableFunc(later, func(a, b *partition) int { return cmp.Compare(a.end-a.next, b.end-b.next) })
 	left := int64(LookAhead)
 	for i, p := range later {

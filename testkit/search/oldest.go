@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"slices"
 
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -18,6 +19,27 @@ func (r *Run) seekOldest(ctx context.Context) {
 		p.err = r.keepFirst(ctx, p, max(r.query.Limit/len(filled), 1))
 	}
 	r.omitFailed()
+	r.markNewer()
+}
+
+// seekAfter is like seekOldest, but leaves out the records before the offsets at.
+func (r *Run) seekAfter(ctx context.Context, at *position) {
+	r.resume(&position{offsets: at.offsets})
+	if r.unread() > 0 {
+		r.older = r.cursor()
+	}
+	for _, p := range r.partitions {
+		p.start, p.next = max(p.start, p.next), p.end
+	}
+	r.seekOldest(ctx)
+}
+
+// markNewer notes where a listing begins in each partition, if records may follow there.
+func (r *Run) markNewer() {
+	hasNewer := func(p *partition) bool { return p.err == nil && max(p.next, p.start) < p.end }
+	if !r.matcher.filters() && slices.ContainsFunc(r.partitions, hasNewer) {
+		r.newer = r.cursor()
+	}
 }
 
 // keepFirst sets p.next to the offset after the partition's first count records. It must read them, because markers and

@@ -234,13 +234,15 @@ func (r *Run) end(more bool, err error) End {
 		}
 	}
 	r.pending = 0
-	end := End{Progress: r.progress, Topics: len(r.topics), Warnings: r.warnings.list()}
+	end := End{Progress: r.progress, Topics: len(r.topics), Newer: r.newer, Warnings: r.warnings.list()}
 	end.Total = end.Records + r.unread()
 	switch {
 	case err != nil:
 		end.Why = "the search was stopped"
 	case more:
 		end.Why, end.Next = fmt.Sprintf("limit reached: older records were not searched after %d results", r.query.Limit), r.cursor()
+	case r.older != "":
+		end.Why, end.Next = "older records were not searched", r.older
 	case failed || r.omitted:
 		end.Why = "some records could not be searched"
 	case r.skipped:

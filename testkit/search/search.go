@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,6 +60,7 @@ type Query struct {
 	AtTime   *int64 // in milliseconds
 	AtOffset *int64 // requires one topic and a partition
 	Oldest   bool   // the first records of each partition; cannot be used with Text or Key
+	After    string // the End.Newer of a page; like Oldest, but for the records after that page
 }
 
 // An Event is one report of a run. Exactly one of its pointers or texts is set.
@@ -92,6 +94,7 @@ type End struct {
 	Complete bool     `json:"complete"`      // every record down to the start of the logs was searched, also on earlier pages
 	Why      string   `json:"why,omitempty"` // it is not complete
 	Next     string   `json:"next,omitempty"`
+	Newer    string   `json:"newer,omitempty"` // the Query.After of the next newer page, for a listing that begins before the end
 	Warnings []string `json:"warnings"`
 	ReadAs   string   `json:"read_as,omitempty"` // how the query's text was read, if nothing matches
 }
@@ -125,6 +128,8 @@ func (q *Query) check() error {
 		return errorOf(ErrQuery, "at_time cannot be used with at_offset")
 	case q.Oldest && (q.AtTime != nil || q.AtOffset != nil || q.Text != "" || q.Key != nil):
 		return errorOf(ErrQuery, "oldest cannot be used with q, key, at_time or at_offset")
+	case q.After != "" && (q.Oldest || q.Cursor != "" || q.AtTime != nil || q.AtOffset != nil || q.Text != "" || q.Key != nil):
+		return errorOf(ErrQuery, "after cannot be used with q, key, cursor, oldest, at_time or at_offset")
 	case q.AtOffset != nil && (q.Partition == nil || len(q.Topics) != 1):
 		return errorOf(ErrQuery, "at_offset requires one topic and a partition")
 	}
@@ -134,18 +139,19 @@ func (q *Query) check() error {
 // A Run is one search, over the records that existed when it started. One goroutine may use it at a time.
 type Run struct {
 	Searcher
-	query      Query
-	matcher    *matcher
-	partitions []*partition // sorted by topic and number
-	topics     []*topic     // sorted by name
-	progress   Progress     // without Total
-	reported   time.Time    // when progress was reported last
-	pending    int          // the size of all pending matches
-	ahead      *readAhead   // nil if there is none
-	warnings   warnings
-	omitted    bool   // an earlier page has left out records that no later page returns
-	until      *int64 // records with a later timestamp are left out; nil for no limit
-	skipped    bool   // some records after that time were not read
+	query        Query
+	matcher      *matcher
+	partitions   []*partition // sorted by topic and number
+	topics       []*topic     // sorted by name
+	progress     Progress     // without Total
+	reported     time.Time    // when progress was reported last
+	pending      int          // the size of all pending matches
+	ahead        *readAhead   // nil if there is none
+	warnings     warnings
+	omitted      bool   // an earlier page has left out records that no later page returns
+	until        *int64 // records with a later timestamp are left out; nil for no limit
+	skipped      bool   // some records after that time were not read
+	older, newer string // the cursors of the records before those that Query.After selects, and after the first page
 
 	retried     time.Duration   // the time spent on retries
 	unreachable map[int32]error // by node id
@@ -159,7 +165,7 @@ func (s Searcher) Start(ctx context.Context, q Query) (*Run, error) {
 	if err := q.check(); err != nil {
 		return nil, err
 	}
-	position, err := parseCursor(q.Cursor)
+	position, err := parseCursor(cmp.Or(q.Cursor, q.After))
 	if err != nil {
 		return nil, err
 	}
@@ -175,6 +181,8 @@ func (s Searcher) Start(ctx context.Context, q Query) (*Run, error) {
 		p.next = p.end
 	}
 	switch {
+	case q.After != "":
+		r.seekAfter(ctx, position)
 	case position != nil:
 		r.resume(position)
 	case q.Oldest:
@@ -185,6 +193,7 @@ func (s Searcher) Start(ctx context.Context, q Query) (*Run, error) {
 		for _, p := range r.partitions {
 			p.next = min(p.end-1, *q.AtOffset) + 1
 		}
+		r.markNewer()
 	}
 	if position == nil && len(q.Topics) == 0 && r.matcher.filters() {
 		r.warnOfHiddenTopics(ctx)

@@ -416,10 +416,12 @@ func TestLessonsLeaveNoTopics(t *testing.T) {
 	tb.chooseTopic(t, "")
 	tb.until(t, lessonTime, "people's own topic first", topics+` === 'orders-0,lesson-partitions-0' && document.querySelector('#lanes').innerText.includes('1 topic of earlier demos and lessons is not shown')`)
 	tb.click(t, `[data-do="clean"]`)
+	tb.pressInDialog(t, "Delete")
 	tb.until(t, lessonTime, "the open lesson without the other", topics+` === 'orders-0,lesson-transactions-0'`)
 	eval[any](t, tb, `location.hash = 'view=logs', 0`)
 	tb.until(t, lessonTime, "the page without a lesson", `!document.querySelector('[data-lesson]')`)
 	tb.click(t, `[data-do="clean"]`)
+	tb.pressInDialog(t, "Delete")
 	tb.until(t, lessonTime, "people's own topic alone", topics+` === 'orders-0' && !document.querySelector('[data-do="clean"]')`)
 	tb.quiet(t)
 }

@@ -75,6 +75,7 @@ func TestALostRecordLeavesAGhost(t *testing.T) {
 	tb.hit(t, `[data-do="leave"]`)
 	tb.until(t, soon, "the page without a demo", `!document.querySelector('#stage').hasChildNodes() && document.querySelector('#lanes [data-twin]')`)
 	tb.hit(t, `[data-do="clean"]`)
+	tb.pressInDialog(t, "Delete")
 	tb.until(t, soon, "the page without topics of demos", `!document.querySelector('#lanes [data-partition]')`)
 	tb.quiet(t)
 }

@@ -24,6 +24,7 @@ func TestTheFirstWalk(t *testing.T) {
 	tb.do(t, chromedp.EmulateViewport(looks[2].width, 900))
 	tb.hit(t, `[data-do="leave"]`)
 	tb.hit(t, `[data-do="clean"]`)
+	tb.pressInDialog(t, "Delete")
 	tb.until(t, patience, "the page without a topic", `!document.querySelector('#lanes [data-partition]')`)
 
 	write := func(records string, args ...string) {

@@ -78,6 +78,7 @@ func heavyCalls() map[string][]heavyCall {
 		"POST /api/faults/{id}/end": nil,
 		"GET /api/monitor":          nil, "GET /api/cluster": nil, "POST /api/cluster": nil, "GET /api/demos": nil, "POST /api/demos/{name}": nil,
 		"POST /api/demos/{name}/next": nil, "POST /api/demos/{name}/stop": nil, "DELETE /api/demos/topics": nil,
+		"GET /api/demos/topics": nil, "PUT /api/demos/topics": nil,
 	}
 }
 

@@ -27,6 +27,16 @@ export function freeTopic(lesson, store) {
 }
 
 /**
+ * create creates a topic, and marks it as a lesson's, so that the clean-up may delete it.
+ * @param {string} topic
+ * @param {number} partitions
+ */
+async function create(topic, partitions) {
+  await ask('POST', 'api/topics', { topic, partitions, only_new: true })
+  await ask('PUT', `api/demos/topics?${new URLSearchParams({ name: topic })}`)
+}
+
+/**
  * createTopics creates a lesson's topic, and that of its results if it has any. It returns the name of the first.
  * @param {Lesson} lesson
  * @param {Store} store
@@ -36,8 +46,8 @@ export async function createTopics(lesson, store) {
     const topic = freeTopic(lesson, store)
     tried.add(topic)
     try {
-      await ask('POST', 'api/topics', { topic, partitions: lesson.partitions, only_new: true })
-      if (lesson.processor) await ask('POST', 'api/topics', { topic: resultsOf(topic), partitions: 1, only_new: true })
+      await create(topic, lesson.partitions)
+      if (lesson.processor) await create(resultsOf(topic), 1)
       return topic
     } catch (error) {
       const isTaken = String(error).includes('TOPIC_ALREADY_EXISTS') // by another page, or by a topic that the state omits

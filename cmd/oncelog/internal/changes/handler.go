@@ -5,6 +5,7 @@
 //	send.go     sends one record
 //	key.go      finds the partition that has a key
 //	seek.go     moves the offsets of a group; oncelog group seek uses it too
+//	standing.go reads where a group is, and checks that it still is there
 //	fixture.go  copies records as a fixture
 package changes
 
@@ -130,6 +131,9 @@ func decode(r *http.Request, limit int64, into any, example string) error {
 	err := decoder.Decode(into)
 	if err == nil && decoder.Decode(new(struct{})) != io.EOF {
 		err = errors.New("more follows the first object")
+	}
+	if _, isLarge := errors.AsType[*http.MaxBytesError](err); isLarge {
+		return badRequest("this is too large: the console takes at most %d MiB in one request", limit>>20)
 	}
 	if err != nil {
 		return badRequest("the body must be JSON of at most %d bytes, such as %s: %w", limit, example, err)

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,15 +113,15 @@ func checkNotTime(number int64, now time.Time) error {
 // Commit sets the offsets of a consumer group or a share group; a share group also forgets its deliveries. It returns
 // ErrMembers if the group is not empty.
 func Commit(ctx context.Context, admin *kadm.Client, group string, to kadm.Offsets) error {
-	committed, err := admin.CommitOffsets(ctx, group, to)
-	if err != nil {
-		return err
+	var err error
+	isShare := isShareGroup(ctx, admin, group) // the brokers would report a refused OffsetCommit as a problem
+	if !isShare {
+		committed, failure := admin.CommitOffsets(ctx, group, to)
+		err = cmp.Or(failure, committed.Error())
 	}
-	if err = committed.Error(); errors.Is(err, kerr.GroupIDNotFound) {
+	if isShare || errors.Is(err, kerr.GroupIDNotFound) {
 		altered, failure := admin.AlterShareGroupOffsets(ctx, group, to)
-		if err = failure; err == nil {
-			err = altered.Error()
-		}
+		err = cmp.Or(failure, altered.Error())
 	}
 	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.NonEmptyGroup) {
 		return ErrMembers
@@ -137,13 +138,17 @@ type Seek struct {
 	To      string     `json:"to,omitempty"` // start, end, @MILLIS or an offset
 	Offsets []Position `json:"offsets,omitempty"`
 	Preview bool       `json:"preview,omitempty"` // return the offsets without committing them
+	// Expect has positions of a preview. The request fails unless the group still is where their Now has it.
+	Expect []Position `json:"expect,omitempty"`
 }
 
 // A Position is the new offset of a group in a partition.
 type Position struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"`
+	Topic     string    `json:"topic"`
+	Partition int32     `json:"partition"`
+	Offset    int64     `json:"offset"`
+	Metadata  string    `json:"metadata,omitempty"` // is committed with the offset
+	Now       *Standing `json:"now,omitempty"`      // in a preview
 }
 
 func (s *server) seek(ctx context.Context, r *http.Request) (any, error) {
@@ -163,21 +168,24 @@ func (s *server) seek(ctx context.Context, r *http.Request) (any, error) {
 	if len(req.Offsets) > 0 {
 		resolve = req.givenOffsets
 	}
+	if err := req.checkExpected(ctx, client); err != nil {
+		return nil, err
+	}
 	offsets, err := resolve(ctx, admin)
 	if err != nil {
 		return nil, err
 	}
-	if !req.Preview {
-		err = Commit(ctx, admin, req.Group, offsets)
+	positions := []Position{}
+	for _, o := range offsets.Sorted() {
+		positions = append(positions, Position{Topic: o.Topic, Partition: o.Partition, Offset: o.At})
 	}
-	if errors.Is(err, ErrMembers) {
+	if req.Preview {
+		return positions, addStandings(ctx, client, req.Group, offsets.TopicsSet().Topics(), positions)
+	}
+	if err := Commit(ctx, admin, req.Group, offsets); errors.Is(err, ErrMembers) {
 		return nil, fmt.Errorf("group %s has members, which would overwrite the new offsets: stop them first, then repeat this", req.Group)
 	} else if err != nil {
 		return nil, fmt.Errorf("move group %s: %w", req.Group, err)
-	}
-	positions := []Position{}
-	for _, o := range offsets.Sorted() {
-		positions = append(positions, Position{o.Topic, o.Partition, o.At})
 	}
 	return positions, nil
 }
@@ -203,7 +211,7 @@ func (s *Seek) targetOffsets(ctx context.Context, admin *kadm.Client) (offsets k
 // are checked before the commit, because a commit can succeed for some partitions and fail for others.
 func (s *Seek) givenOffsets(ctx context.Context, admin *kadm.Client) (offsets kadm.Offsets, err error) {
 	for _, p := range s.Offsets {
-		offsets.AddOffset(p.Topic, p.Partition, p.Offset, -1)
+		offsets.Add(kadm.Offset{Topic: p.Topic, Partition: p.Partition, At: p.Offset, LeaderEpoch: -1, Metadata: p.Metadata})
 	}
 	if s.To != "" || len(offsets) > maxSeekTopics {
 		return nil, badRequest("offsets cannot be used with to, and can name at most %d topics", maxSeekTopics)

@@ -3,6 +3,7 @@ package changes
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
@@ -32,6 +33,18 @@ func userTopic(ctx context.Context, admin *kadm.Client, name string) (kadm.Topic
 	return topic, nil
 }
 
+// idOf returns the id of a topic, as /api/overview has it.
+func idOf(topic kadm.TopicDetail) string { return base64.RawURLEncoding.EncodeToString(topic.ID[:]) }
+
+// namedTopic is userTopic for the parameter name. If the request has an id too, the topic must have that id.
+func namedTopic(ctx context.Context, admin *kadm.Client, r *http.Request) (kadm.TopicDetail, error) {
+	topic, err := userTopic(ctx, admin, r.URL.Query().Get("name"))
+	if id := r.URL.Query().Get("id"); err == nil && id != "" && id != idOf(topic) {
+		return topic, outdated("topic %s was deleted and created again in the meantime", topic.Topic)
+	}
+	return topic, err
+}
+
 func (s *server) deleteTopic(ctx context.Context, r *http.Request) (any, error) {
 	var requests clients.Requests
 	client, err := s.newClient(kgo.AlwaysRetryEOF(), kgo.WithHooks(&requests))
@@ -40,7 +53,7 @@ func (s *server) deleteTopic(ctx context.Context, r *http.Request) (any, error) 
 	}
 	defer client.Close()
 	admin, name := kadm.NewClient(client), r.URL.Query().Get("name")
-	if _, err := userTopic(ctx, admin, name); err != nil {
+	if _, err := namedTopic(ctx, admin, r); err != nil {
 		return nil, err
 	}
 	sent := requests.Watch(kmsg.DeleteTopics)
@@ -60,7 +73,7 @@ func (s *server) emptyTopic(ctx context.Context, r *http.Request) (any, error) {
 	}
 	defer client.Close()
 	admin, name := kadm.NewClient(client), r.URL.Query().Get("name")
-	topic, err := userTopic(ctx, admin, name)
+	topic, err := namedTopic(ctx, admin, r)
 	if err != nil {
 		return nil, err
 	}

@@ -201,29 +201,6 @@ func remove(ctx context.Context, client *kgo.Client, topics, groups []string) er
 	return nil
 }
 
-// Clean deletes the topics and groups that demos have left on the brokers, and those with the given names.
-func Clean(ctx context.Context, brokers []string, access Access, names ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
-	defer cancel()
-	client, err := kgo.NewClient(access.direct(brokers)...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	topics, err := kadm.NewClient(client).ListTopics(ctx)
-	if err != nil {
-		return fmt.Errorf("list the topics of demos: %w", err)
-	}
-	groups, err := kadm.NewClient(client).ListGroups(ctx)
-	if err != nil {
-		return fmt.Errorf("list the groups of demos: %w", err)
-	}
-	kept := func(all []string) []string {
-		return slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, prefix) && !slices.Contains(names, name) })
-	}
-	return remove(ctx, client, kept(topics.Names()), kept(groups.Groups()))
-}
-
 // prefix is the prefix of topic and group names on brokers that are not the demo's own.
 const prefix = "oncelog-demo-"
 

@@ -77,6 +77,8 @@ var departures = []departure{
 
 	// Package registry tests each of its routes. These requests meet the proxy's faults in front of it.
 	{"registry", []string{`POST /api/faults {"rule": "delay api=SchemaRegistry for=5ms times=1"}`}, newSchema},
+	{"PUT /api/demos/topics", []string{`POST /api/topics {"topic": "lesson-acks", "partitions": 1}`},
+		"PUT /api/demos/topics?name=lesson-acks"},
 	{"registry", []string{`POST /api/faults {"rule": "hold api=SchemaRegistry for=2s times=1"}`}, newSchema},
 	{"registry", []string{`POST /api/faults {"rule": "drop api=SchemaRegistry then=hang times=1"}`}, newSchema},
 	{"registry", []string{`POST /api/faults {"rule": "lose-response api=SchemaRegistry then=hang times=1"}`}, newSchema},

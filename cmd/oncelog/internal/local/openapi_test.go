@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo/web"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -71,7 +72,7 @@ var operations = []operation{
 	{"POST /api/record", "Sends one record with headers, also with a schema.", "", changes.NewRecord{}, changes.Stored{},
 		"/api/record", `{"topic": "orders", "value": null, "headers": [{"key": "h", "value": {"base64": "AA=="}}, {"key": "i"}]}`},
 	{"GET /api/find", "Lists or searches records, newest first, as a stream.",
-		"topic partition q key limit cursor at_time at_offset oldest follow", nil, stream, "", ""},
+		"topic partition q key limit cursor at_time at_offset oldest after follow", nil, stream, "", ""},
 	{"GET /api/record", "Returns one whole record.", "topic* partition* offset*", nil, console.FoundRecord{},
 		"/api/record?topic=orders&partition=0&offset=0", ""},
 	{"POST /api/fixture", "Copies records as a fixture, with their topics and schemas.", "", changes.Copy{}, changes.Copied{},
@@ -111,13 +112,17 @@ var operations = []operation{
 	{"GET /api/cluster", "Says how the brokers are.", "cluster_id", nil, local.Now{}, "/api/cluster", ""},
 	{"POST /api/cluster", "Kills, pauses or disconnects a broker, or ends that.", "cluster_id", local.Act{}, local.Now{},
 		"/api/cluster", `{"do": "heal"}`},
-	{"DELETE /api/topic/records", "Deletes all records of a topic.", "name*", nil, nil, "/api/topic/records?name=users", ""},
-	{"DELETE /api/topic", "Deletes a topic.", "name*", nil, nil, "/api/topic?name=users", ""},
+	{"DELETE /api/topic/records", "Deletes all records of a topic.", "name* id", nil, nil, "/api/topic/records?name=users", ""},
+	{"DELETE /api/topic", "Deletes a topic.", "name* id", nil, nil, "/api/topic?name=users", ""},
 	{"GET /api/demos", "Lists the demos.", "", nil, []web.Demo{}, "/api/demos", ""},
 	{"POST /api/demos/{name}", "Runs a demo, and returns its steps as a stream.", "pace", nil, stream, "", ""},
 	{"POST /api/demos/{name}/next", "Lets a demo go on.", "step*", nil, nil, "", ""},
 	{"POST /api/demos/{name}/stop", "Ends a demo.", "", nil, nil, "", ""},
-	{"DELETE /api/demos/topics", "Deletes the topics that demos and lessons have left.", "lesson", nil, nil, "/api/demos/topics", ""},
+	{"PUT /api/demos/topics", "Marks a topic as created by a lesson.", "name*", nil, nil, "", ""},
+	{"GET /api/demos/topics", "Lists the topics and groups that demos and lessons have left.", "", nil, demo.Leftovers{},
+		"/api/demos/topics", ""},
+	{"DELETE /api/demos/topics", "Deletes topics and groups that demos and lessons have left.", "", demo.Leftovers{}, nil,
+		"/api/demos/topics", `{"topics": [], "groups": []}`},
 }
 
 // TestTheDescriptionIsTheServers checks that docs/openapi.json equals the OpenAPI document generated from the table of

@@ -1,6 +1,7 @@
 // The course: short lessons, each with a task on this page's brokers. Each run of a lesson has a new topic, and the page shows that
 // topic's logs and the panels that the lesson needs.
-import { lessonOf, makerOf, resultsOf } from '../demotopics.js'
+import { askToClean } from '../cleanup.js'
+import { resultsOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { commandOf, exercises, setup } from '../exercises.js'
 import { factsOf, failedOf, fateOf, senderOf } from '../facts.js'
@@ -10,7 +11,6 @@ import { lessons } from '../lessons.js'
 import { createTopics, freeTopic } from '../lessontopics.js'
 import { remember } from '../link.js'
 import { inTab, program, reach } from '../reach.js'
-import { ask } from '../server.js'
 import { plural, short } from '../words.js'
 import { actions as consuming, consumers, running, stopAll } from './consumers.js'
 import { actions as processing, crashes, holding, processor } from './processor.js'
@@ -34,10 +34,7 @@ export const actions = {
   ...processing,
   beginAgain(_, page, store) { open(page, store) },
   // clean deletes the topics of demos and lessons, except that of the open lesson.
-  clean(_, page, store) {
-    const left = store.live.topics.filter(t => lessonOf(t.name) && makerOf(t.name) !== current?.topic)
-    return ask('DELETE', `api/demos/topics?${new URLSearchParams(left.map(t => ['lesson', t.name.replace('lesson-', '')]))}`)
-  },
+  clean: () => askToClean(current?.topic),
 }
 
 // open starts the lesson that the page's address names, or closes the open one.

@@ -9,6 +9,7 @@ export const showsRecords = () => given().get('view') === 'records' && !document
 // place returns what the address selects. Absent names are '', and absent numbers are null.
 //   topic, partition, q   the records in the table
 //   offset, time          where the table begins, if not at the newest record; time 0 selects the oldest records
+//   after                 or the cursor of the page after which it begins
 //   record                the opened record: { topic, partition, offset } or null
 //   group, subject        shown instead of the table
 export function place() {
@@ -16,7 +17,7 @@ export function place() {
   const number = name => /^\d{1,16}$/.test(text(name)) ? Number(text(name)) : null
   return {
     topic: text('topic'), partition: number('partition'), q: text('q'), offset: number('offset'), time: number('time'),
-    record: parseRecord(text('record')), group: text('group'), subject: text('subject'),
+    after: text('after'), record: parseRecord(text('record')), group: text('group'), subject: text('subject'),
   }
 }
 
@@ -31,7 +32,7 @@ export const showsOldest = ({ q, offset, time }) => time === 0 && offset === nul
 export function href(to) {
   const there = value => value !== undefined && value !== null && value !== ''
   const record = to.record === undefined && there(to.offset) ? to : to.record
-  const fields = ['topic', 'partition', 'q', 'offset', 'time', 'group', 'subject'].map(name => [name, to[name]])
+  const fields = ['topic', 'partition', 'q', 'offset', 'time', 'after', 'group', 'subject'].map(name => [name, to[name]])
   return hash([['view', 'records'], ...fields, ['record', record && recordName(record)]].filter(([, value]) => there(value)))
 }
 

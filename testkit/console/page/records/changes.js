@@ -5,6 +5,7 @@ import { program } from '../reach.js'
 import { plural } from '../words.js'
 import { go } from './address.js'
 import { sendAgain, sendNew } from './compose.js'
+import { deleteTopic, emptyTopic } from './deletions.js'
 import { button, checkbox, labeled, openDialog, paragraph, row } from './dialog.js'
 import { moveGroup } from './move.js'
 import { overview, refresh } from './nav.js'
@@ -60,26 +61,6 @@ function createTopic() {
   }
   const fields = [row(labeled('Name', name, { class: 'wide' }), labeled('Partitions', partitions)), compacted]
   openDialog({ title: 'New topic', fields, action: 'Create', submit })
-}
-
-function emptyTopic(name) {
-  async function submit() {
-    await ask('DELETE', `api/topic/records?${new URLSearchParams({ name })}`)
-    refresh()
-    go({ topic: name })
-  }
-  const text = 'All its records are deleted for good. The topic and its settings stay, and new records continue at the next offset.'
-  openDialog({ title: `Empty ${name}?`, fields: [paragraph({}, text)], action: 'Delete all records', danger: true, submit })
-}
-
-function deleteTopic(name) {
-  async function submit() {
-    await ask('DELETE', `api/topic?${new URLSearchParams({ name })}`)
-    refresh()
-    go({})
-  }
-  const text = 'The topic, its records and the offsets of groups in it are deleted for good. A running client may create it again.'
-  openDialog({ title: `Delete ${name}?`, fields: [paragraph({}, text)], action: 'Delete the topic', danger: true, submit })
 }
 
 async function copyAsFixture(records, ...remarks) {

@@ -90,7 +90,7 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
     ]
   }
 
-  const place = row(labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition.select, { class: 'side' }))
+  const place = row(labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition.select, { class: 'narrow' }))
   const editors = [key.element, value.element, headers.element]
   const fields = [notes.length && paragraph({}, notes.join(' ')), place, partition.note, ...editors, without]
   const waiting = 'Sending… The record may be stored even if you close this dialog.'

@@ -1,10 +1,15 @@
 // The fields of a record that is being written. Each editor has an element, and a function that returns what POST /api/record takes.
 // What the user has not touched is sent as the stored bytes: a text field would change line ends, and cannot hold all bytes.
 import { h, make } from '../dom.js'
-import { button, choice, labeled, row } from './dialog.js'
+import { button, choice, labeled, row, setOptions } from './dialog.js'
 import { indented } from './text.js'
 
 const hasSchema = part => ['avro', 'protobuf', 'json-schema'].includes(part?.format)
+
+const likeOption = part => ['like', `The same schema (${part.schema_header ? 'in the header' : `id ${part.schema_id}`})`]
+
+// isLaterMessage reports whether a stored part is a Protobuf message other than its schema's first, whose index is a single 0.
+const isLaterMessage = part => part.format === 'protobuf' && !part.schema_header && atob(part.base64).charCodeAt(5) !== 0
 
 function stored(part) {
   if (part && atob(part.base64 ?? '').length !== part.size) throw new Error('The record is too large to send from the console.')
@@ -22,7 +27,7 @@ export function partEditor(name, part, subjects, topic) {
   const isValue = name === 'Value', usual = `subject ${topic}-${name.toLowerCase()}`
   const formats = [
     ['text', 'Text or JSON'], ['hex', 'Hex'], ['null', isValue ? 'Null (a tombstone)' : 'Null'],
-    ...hasSchema(part) ? [['like', `The same schema (${part.schema_header ? 'in the header' : `id ${part.schema_id}`})`]] : [],
+    ...hasSchema(part) ? [likeOption(part)] : [],
     ...subjects.map(subject => [`subject ${subject.name}`, `Schema ${subject.name}`]),
   ]
   let first = hasSchema(part) ? 'like' : part?.format === 'bytes' ? 'hex' : 'text'
@@ -30,6 +35,8 @@ export function partEditor(name, part, subjects, topic) {
   const format = choice(formats, part === undefined ? usual : first)
   const field = make(h('textarea', { rows: isValue ? 8 : 1, spellcheck: 'false', class: 'mono', placeholder: !isValue && !part && 'none' }))
   const message = make(h('input', { placeholder: 'the first one' })), messageField = labeled('Protobuf message', message)
+  let model = part // the stored part whose schema the format 'like' uses
+  if (!isValue) field.addEventListener('keydown', submitOnEnter)
   field.value = part?.text ?? ''
   const untouched = field.value
   const hasCRLF = first === 'text' && part?.text.includes('\r') && untouched.replaceAll('\n', '\r\n') === part.text
@@ -49,7 +56,7 @@ export function partEditor(name, part, subjects, topic) {
     if (format.value === 'null' || !isValue && field.value === '') return undefined
     if (part?.cut) throw new Error(`The ${name.toLowerCase()} is too large to edit here. It can only be sent as it is.`)
     if (format.value === 'hex') return { base64: fromHex(field.value, `The ${name.toLowerCase()}`) }
-    if (format.value === 'like') return { text: field.value, like: part.base64, like_header: part.schema_header }
+    if (format.value === 'like') return { text: field.value, like: model.base64, like_header: model.schema_header }
     if (format.value === 'text') return { text: hasCRLF ? field.value.replaceAll('\n', '\r\n') : field.value }
     return { text: field.value, subject: format.value.slice('subject '.length), message: messageField.hidden ? '' : message.value.trim() }
   }
@@ -70,15 +77,27 @@ export function partEditor(name, part, subjects, topic) {
   function suggest(stored) {
     if (field.value !== suggested) return
     const fits = format.value.startsWith('subject ') && hasSchema(stored) && !stored.cut && (isValue || stored.text.startsWith('{'))
+    if (fits && isLaterMessage(stored)) {
+      model = stored
+      setOptions(format, [...formats, likeOption(stored)], 'like')
+      update()
+    }
     field.value = suggested = !fits ? '' : isValue ? indented(stored.text) : stored.text
     field.setSelectionRange(0, 0)
     origin.hidden = !fits
   }
 
-  const side = make(h('div', { class: 'side' }))
+  const side = make(h('div', { class: 'narrow' }))
   side.append(labeled(`${name} format`, format), messageField, origin)
   if (mixed) side.append(make(h('p', { class: 'note' }, 'If you edit it, each CR or CRLF becomes LF.')))
   return { element: row(labeled(name, field, { class: 'wide' }), side), content, follow, field, suggest, unchanged }
+}
+
+// submitOnEnter makes Enter submit the form, as in a field of one line. With Shift, it still begins a new line.
+function submitOnEnter(key) {
+  if (key.key !== 'Enter' || key.shiftKey || key.isComposing) return
+  key.preventDefault()
+  key.target.form.requestSubmit()
 }
 
 // headersEditor edits a list of headers. leaveOut hides the stored ones that a function selects, and they are then not sent.

@@ -5,16 +5,18 @@ import { ask } from '../server.js'
 const polls = new Set()
 
 // poll requests path() again interval ms after each response, while the tab is visible, and calls each with the newest response and the
-// error of the newest request. It returns { now, stop }; now sends a request immediately, and returns a promise.
+// error of the newest request. A 404 drops the response.
+// It returns { now, stop }; now sends a request immediately, and returns a promise.
 export function poll(path, each, interval = 2000) {
   let timer, latest = null, generation = 0
   async function now() {
     clearTimeout(timer)
     const mine = ++generation
-    const [response, error] = await ask('GET', path()).then(r => [r, null], e => [null, e.message])
+    const [response, error] = await ask('GET', path()).then(r => [r, null], e => [null, e])
     if (mine !== generation) return
     timer = setTimeout(wake, interval)
-    each(latest = response ?? latest, error)
+    latest = error?.status === 404 ? null : response ?? latest
+    each(latest, error?.message ?? null)
   }
   const wake = () => document.hidden || now()
   const stop = () => {

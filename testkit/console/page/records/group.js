@@ -16,7 +16,7 @@ export function showGroup(element, name) {
   let group = null, error = null, status = ''
   const redraw = () => draw(facts, problem(error, group), group && describe(group, error, status))
   const overview = poll(() => `api/group?${query({ name })}`, (latest, failure) => {
-    if (group && latest.progress !== group.progress) { // the sentence would contradict the new lag
+    if (group && latest?.progress !== group.progress) { // the sentence would contradict the new lag
       status = ''
       statuses.now()
     }

@@ -72,7 +72,7 @@ export class Listing {
     this.#where = where
     this.#changed = changed
     this.#holds = holds
-    this.jumped = where.offset !== null || where.time !== null
+    this.jumped = where.offset !== null || where.time !== null || where.after !== ''
     this.run = this.follower = this.#request(this.#start(), this.rows)
   }
 
@@ -92,6 +92,9 @@ export class Listing {
   get total() { return (this.#earlier[0] ?? this.run.end ?? this.run.progress)?.total ?? 0 }
 
   get hasOlder() { return this.from + pageSize < this.rows.length || this.truncated || Boolean(this.run.end?.next) }
+
+  // newerCursor selects the records after the first page of a jump. It is undefined if there were none.
+  get newerCursor() { return (this.#earlier[0] ?? this.run.end)?.newer }
 
   // endsAtGap reports whether the rows that would follow this page were dropped.
   get endsAtGap() { return this.truncated && this.from + pageSize >= this.rows.length }
@@ -157,7 +160,8 @@ export class Listing {
   }
 
   #start() {
-    const { offset, time } = this.#where
+    const { offset, time, after } = this.#where
+    if (after) return { follow: true, after }
     if (showsOldest(this.#where)) return { follow: true, oldest: true }
     return { follow: true, at_offset: offset, at_time: offset === null ? time : null }
   }

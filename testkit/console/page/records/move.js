@@ -1,7 +1,7 @@
 // The dialog that moves the offsets of a group. It shows what would happen before anything changes.
 import { h, make, show } from '../dom.js'
 import { ask } from '../server.js'
-import { button, choice, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
+import { attemptIn, button, choice, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
 import { counted } from './glance.js'
 import { overview, refresh } from './nav.js'
 import { dayOf, timeOf } from './text.js'
@@ -15,46 +15,64 @@ const targets = [
 ]
 
 const describe = name => ask('GET', `api/group?${new URLSearchParams({ name })}`)
-const commit = (group, offsets) => ask('POST', 'api/group/offsets', { group, offsets }).finally(refresh)
+const seek = (group, request) => ask('POST', 'api/group/offsets', { group, ...request })
+const commit = (group, offsets, expect) => seek(group, { offsets, expect }).finally(refresh)
+const isOutdated = error => error.status === 412
 
 export async function moveGroup(name) {
   const [group, cluster] = await Promise.all([describe(name), overview()])
   const form = moveForm(group, cluster), preview = make(h('div', { class: 'preview', 'aria-live': 'polite' }))
-  let asked = 0, skips = 0 // asked numbers the requests, so that a stale response is not shown
+  let plan = null // for the form's values; it has moves while they are on the screen
 
+  // update shows the plan for the form's values. The old one is hidden meanwhile, and a late response is not shown.
   async function update() {
-    const mine = ++asked
-    try {
-      const request = form.request(), moves = await plan(name, request)
-      if (mine !== asked) return
-      show(preview, effect(moves, request), table(moves))
-      skips = distance(moves, 1)
-      const action = dialog.querySelector('.submit')
-      action.textContent = skips > 0 ? `Skip ${counted(skips, 'offset')}` : 'Move the offsets'
-      action.className = skips > 0 ? 'submit danger' : 'submit main'
-    } catch (error) {
-      if (mine === asked) show(preview, h('p', { class: 'bad' }, error.message))
-    }
+    const mine = plan = { values: form.values() }
+    preview.classList.add('stale')
+    const found = await planOf(name, form, group.type === 'share').catch(error => ({ error }))
+    if (plan === mine) draw(Object.assign(mine, found))
+  }
+
+  function draw({ moves, request, error, canUndo }) {
+    const skips = error ? 0 : sum(moves, 'skips'), action = dialog.querySelector('.submit')
+    show(preview, error ? h('p', { class: 'bad' }, error.message) : [effect(moves, request, canUndo), table(moves)])
+    preview.classList.remove('stale')
+    action.textContent = skips > 0 ? `Skip ${counted(skips, 'offset')}` : 'Move the offsets'
+    action.className = skips > 0 ? 'submit danger' : 'submit main'
   }
 
   async function submit() {
-    const moves = await plan(name, form.request()), changed = moves.filter(move => move.to !== move.from)
-    if (distance(moves, 1) > skips) {
+    const shown = plan
+    if (!shown.moves || shown.values !== form.values()) {
       await update()
-      throw new Error('Nothing was changed, because the group would skip more than was shown. Check it, and press again.')
+      throw new Error(plan.moves ? 'Nothing was changed yet. Check the new offsets, and press again.' : 'Nothing was changed.')
     }
-    if (changed.length === 0) return 'Nothing was changed: the group stays where it is in each partition.'
-    await commit(name, changed.map(({ topic, partition, to }) => ({ topic, partition, offset: to })))
-    if (changed.every(move => move.from !== null)) dialog.querySelector('.buttons').prepend(undoButton(name, changed, dialog))
-    return `The offsets of ${name} were moved. When its consumers start, they read from there.`
+    try {
+      return await carryOut(name, shown, dialog)
+    } catch (error) {
+      if (!isOutdated(error)) throw error
+      await update()
+      throw new Error(`${error.message}: check the new offsets, and press again`, { cause: error })
+    }
   }
 
   const members = group.members > 0 && paragraph({ class: 'note' },
     `${name} has members. Stop its consumers first: Kafka moves only a group without members.`)
   const fields = [members, form.element, preview]
   const dialog = openDialog({ title: `Move the offsets of ${name}`, fields, action: 'Move the offsets', submit })
-  dialog.addEventListener('change', update)
+  for (const type of ['input', 'change']) dialog.addEventListener(type, () => plan.values === form.values() || update())
   update()
+}
+
+// carryOut commits a plan, and returns the message for the user. The server refuses it if the group is not where the plan has it.
+async function carryOut(name, { moves, request: { topics, to }, canUndo }, dialog) {
+  const changed = moves.filter(move => move.changes), expect = moves.map(({ topic, partition, now }) => ({ topic, partition, now }))
+  if (changed.length === 0) {
+    await seek(name, { topics, to, preview: true, expect })
+    return 'Nothing was changed: the group stays where it is in each partition.'
+  }
+  await commit(name, changed.map(({ topic, partition, to }) => ({ topic, partition, offset: to })), expect)
+  if (canUndo) dialog.querySelector('.buttons').prepend(undoButton(name, changed, dialog))
+  return `The offsets of ${name} were moved. When its consumers start, they read from there.`
 }
 
 function moveForm(group, cluster) {
@@ -71,43 +89,51 @@ function moveForm(group, cluster) {
     setOptions(partition, [['', 'All'], ...Array.from({ length: count }, (_, i) => [`${i}`, `${i}`])])
     partition.disabled = !topic.value
   }
-  topic.addEventListener('change', followTopic)
+  for (const type of ['input', 'change']) topic.addEventListener(type, followTopic)
   followTopic()
 
   function request() {
     const only = partition.value === '' ? null : Number(partition.value)
     const kind = target.value, onlyBack = /^\d/.test(kind), topics = topic.value ? [topic.value] : own
-    timeField.hidden = kind !== 'time'
-    offsetField.hidden = kind !== 'offset'
+    timeField.hidden = time.disabled = kind !== 'time' // the browser does not validate a disabled field
+    offsetField.hidden = offset.disabled = kind !== 'offset'
     if (kind === 'time' && !time.value || kind === 'offset' && !offset.value) throw new Error(`Enter the ${kind}.`)
-    if (!onlyBack && kind !== 'time') return { topics, only, to: kind === 'offset' ? offset.value : kind }
+    if (kind === 'offset' && !(Number.isSafeInteger(offset.valueAsNumber) && offset.valueAsNumber >= 0)) {
+      throw new Error('The offset must be a whole number, 0 or more.')
+    }
+    if (!onlyBack && kind !== 'time') return { topics, only, to: kind === 'offset' ? `${offset.valueAsNumber}` : kind }
     const since = onlyBack ? opened - Number(kind) : new Date(time.value).getTime()
     return { topics, only, to: `@${since}`, since, onlyBack }
   }
   const place = [labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition)]
-  return { element: row(labeled('What to do', target), timeField, offsetField, ...place), request }
+  const values = () => JSON.stringify([target, time, offset, topic, partition].map(field => field.value))
+  return { element: row(labeled('What to do', target), timeField, offsetField, ...place), request, values }
 }
 
-// plan returns, for each partition, the group's offset (from), the new one (to), and the first that it may still read (next).
-// Without a commit, from is null, and next is the oldest offset: that is where consumers with auto.offset.reset=earliest begin.
-async function plan(name, { topics, only, to, onlyBack }) {
-  const resolve = target => ask('POST', 'api/group/offsets', { group: name, topics, to: target, preview: true })
-  const [positions, oldest] = await Promise.all([resolve(to), resolve('start')]), group = await describe(name)
-  if (group.error) throw new Error(`The offsets of the group are not known: ${group.error}`)
-  const committed = new Map(group.offsets?.filter(p => p.committed >= 0).map(p => [`${p.topic}:${p.partition}`, p.committed]))
-  const starts = new Map(oldest.map(p => [`${p.topic}:${p.partition}`, p.offset]))
-  return positions.filter(p => only === null || p.partition === only).map(({ topic, partition, offset }) => {
-    const from = committed.get(`${topic}:${partition}`) ?? null, next = Math.max(from ?? 0, starts.get(`${topic}:${partition}`) ?? 0)
-    const kept = onlyBack && next < offset
-    return { topic, partition, from, next, to: kept ? from : offset, kept }
-  })
+// planOf returns the moves for the form's values. A share group forgets its deliveries when it is moved, so that cannot be undone.
+async function planOf(name, form, isShare) {
+  const request = form.request(), { topics, only, to, onlyBack } = request
+  const positions = await seek(name, { topics, to, preview: true })
+  const moves = positions.filter(p => only === null || p.partition === only).map(p => moveOf(p, onlyBack))
+  return { request, moves, canUndo: !isShare && moves.every(move => !move.changes || move.from !== null && move.from <= move.now.end) }
 }
 
-// distance sums the moves in one direction: 1 is forward, and -1 back.
-const distance = (moves, sign) => moves.reduce((sum, { next, to, kept }) => sum + (kept ? 0 : Math.max(sign * (to - next), 0)), 0)
+// moveOf returns a group's offset in a partition (from), the new one (to), and how many offsets it skips and repeats.
+// Without a commit, from is null, and the group is taken to be at the oldest offset, as with auto.offset.reset=earliest.
+function moveOf({ topic, partition, offset, now }, onlyBack) {
+  const from = now.offset < 0 ? null : now.offset, next = Math.max(now.offset, now.start)
+  const finishedIn = (begin, end) =>
+    (now.finished ?? []).reduce((n, { first, last }) => n + Math.max(Math.min(last + 1, end) - Math.max(first, begin), 0), 0)
+  const skips = Math.max(offset - next, 0) - finishedIn(next, offset)
+  const repeats = Math.max(next - offset, 0) + finishedIn(Math.max(offset, next), Infinity)
+  if (onlyBack && skips > 0) return { topic, partition, now, from, to: from, skips: 0, repeats: 0, kept: true }
+  return { topic, partition, now, from, to: offset, skips, repeats, changes: offset !== from || repeats > 0 }
+}
 
-function effect(moves, { since }) {
-  const back = distance(moves, -1), forward = distance(moves, 1)
+const sum = (moves, field) => moves.reduce((n, move) => n + move[field], 0)
+
+function effect(moves, { since }, canUndo) {
+  const back = sum(moves, 'repeats'), forward = sum(moves, 'skips'), changes = moves.some(move => move.changes)
   const kept = moves.filter(move => move.kept && move.from !== null).length, unset = moves.filter(move => move.to === null).length
   return h('p', {},
     since !== undefined && `The target in each partition is its first record at or after ${dayOf(since)} ${timeOf(since).slice(0, 8)}. `,
@@ -115,7 +141,8 @@ function effect(moves, { since }) {
     kept > 0 && `In ${counted(kept, 'partition')}, it has not got that far, and stays where it is. `,
     unset > 0 && `In ${counted(unset, 'partition')}, it has no offset, and gets none, because that could skip older records. ` +
       'Its auto.offset.reset decides there; "Go to a time" sets an offset anyway. ',
-    moves.some(move => move.from === null && !move.kept) && 'It gets offsets where it has none, so there is no Undo. ',
+    moves.some(move => move.from === null && !move.kept) ? 'It gets offsets where it has none, so there is no Undo. '
+      : changes && !canUndo && 'Its present state cannot be restored, so there is no Undo. ',
     forward > 0 && h('strong', { class: 'bad' }, `It skips ${counted(forward, 'offset')}, and never reads those records.`))
 }
 
@@ -130,16 +157,23 @@ function table(moves) {
   ]
 }
 
+// undoButton restores the offsets from before the moves. It goes away when it has done so, or when the group has moved on.
 function undoButton(name, moves, dialog) {
-  const undo = button('Undo', async () => {
+  const offsets = moves.map(({ topic, partition, now }) => ({ topic, partition, offset: now.offset, metadata: now.metadata }))
+  const expect = moves.map(({ topic, partition, now, to }) => ({ topic, partition, now: { ...now, offset: to } }))
+  function remove() {
+    undo.remove()
+    dialog.querySelector('.close').focus()
+  }
+  const undo = button('Undo', () => attemptIn(dialog, async () => {
     try {
-      await commit(name, moves.map(({ topic, partition, from }) => ({ topic, partition, offset: from })))
-      show(dialog.querySelector('[role=status]'), `The offsets of ${name} are as before.`)
-      undo.remove()
-      dialog.querySelector('.close').focus()
+      await commit(name, offsets, expect)
     } catch (error) {
-      show(dialog.querySelector('[role=alert]'), error.message)
+      if (isOutdated(error)) remove()
+      throw error
     }
-  })
+    show(dialog.querySelector('[role=status]'), `The offsets of ${name} are as before.`)
+    remove()
+  }))
   return undo
 }

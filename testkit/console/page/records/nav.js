@@ -25,6 +25,19 @@ export function onOverview(each) {
   }
 }
 
+// onEnded calls back when topics have been deleted, with their names, and with whether oncelog has been restarted.
+// It returns a function that stops the calls.
+export function onEnded(each) {
+  let last = null
+  return onOverview(all => {
+    const before = last, ids = new Map(all?.topics.map(t => [t.name, t.id]))
+    last = all ?? last
+    if (!before || !all) return
+    const topics = before.topics.filter(t => !ids.has(t.name) || ids.get(t.name) !== t.id).map(t => t.name)
+    if (topics.length > 0 || all.run !== before.run) each(topics, all.run !== before.run)
+  })
+}
+
 // overview returns a promise of the latest /api/overview.
 export const overview = () => new Promise((resolve, reject) => {
   const stop = onOverview((found, error) => {

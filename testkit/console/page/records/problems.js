@@ -1,10 +1,11 @@
-// The worst finding of `oncelog why`, above the records. The analysis reads logs, so it is repeated only when the user asks.
+// The worst finding of `oncelog why`, above the records. The analysis reads logs, so it is repeated only when the user asks,
+// or when a restart or a deletion may have ended what it describes.
 import { h } from '../dom.js'
 import { ask } from '../server.js'
 import { clock, inLocalTime } from '../times.js'
 import { href } from './address.js'
 import { counted, draw } from './glance.js'
-import { onOverview } from './nav.js'
+import { onEnded, onOverview } from './nav.js'
 
 /**
  * showProblems checks the brokers once, and draws the result into element. It draws nothing if the console has no events.
@@ -12,23 +13,18 @@ import { onOverview } from './nav.js'
  * @returns {() => void} a function that stops it
  */
 export function showProblems(element) {
-  let result = { tone: 'quiet', title: 'Checking for lost and duplicated records…' }, checking = false
-  async function check() {
-    if (checking) return
-    checking = true
-    draw(element, banner(result, checking))
-    const at = Date.now()
-    result = { ...await ask('GET', 'api/problems').then(list => describe(list, at)).catch(failed), at }
-    checking = false
-    draw(element, banner(result, checking))
+  const unchecked = { tone: 'quiet', title: 'Checking for lost and duplicated records…' }
+  let result = null, asked = 0
+  async function check(shown) {
+    const mine = ++asked, at = Date.now()
+    draw(element, banner(result = shown, true))
+    const found = await ask('GET', 'api/problems').then(list => describe(list, at)).catch(failed)
+    if (mine === asked) draw(element, banner(result = { ...found, at }, false))
   }
-  element.addEventListener('click', click => click.target.closest('button') && check())
-  const stop = onOverview(overview => {
-    if (!overview) return // the list of topics shows the error
-    stop()
-    if (overview.problems) check()
-  })
-  return stop
+  element.addEventListener('click', click => click.target.closest('button:not([aria-disabled])') && check(result))
+  const stopFirst = onOverview(overview => overview?.problems && !result && check(unchecked)) // the list of topics shows an error
+  const stopEnded = onEnded(() => result && check(unchecked))
+  return () => [stopFirst, stopEnded].forEach(stop => stop())
 }
 
 const banner = ({ tone, title, body, at }, checking) => h('div', { 'data-tone': tone },

@@ -29,8 +29,7 @@ export function showSearch(element) {
 
   function submit(event) {
     event.preventDefault()
-    const from = place(), topic = field('scope').value
-    const to = { topic, partition: topic ? from.partition : null, q: field('q').value.trim() }
+    const to = { topic: field('scope').value, q: field('q').value.trim() } // the scope names a whole topic
     if (href(to) === location.hash) dispatchEvent(new Event('search-again'))
     else go(to)
   }
@@ -52,10 +51,12 @@ export function showSearch(element) {
 }
 
 // headline states the result of a search. twins are the rows that repeat another one.
-export function headline(listing, { q, topic }, twins) {
+export function headline(listing, { q, topic, partition }, twins) {
   const { rows, complete, dropped, truncated } = listing, text = short(oneLine(q), 60)
-  if (rows.length === 0) return complete && listing.warnings.length === 0 ? `No record matches ${text}` : `No match for ${text} so far`
-  const least = complete && !truncated && listing.warnings.length === 0 ? '' : 'at least '
+  const among = `${partition === null ? '' : ` of partition ${partition}`}${listing.jumped ? ' up to there' : ''}`
+  const isWhole = complete && listing.warnings.length === 0
+  if (rows.length === 0) return isWhole ? `No record${among} matches ${text}` : `No match for ${text} so far`
+  const least = isWhole && !truncated && !among ? '' : 'at least '
   const topics = new Set(rows.map(r => r.topic)), originals = new Set(twins.values()), [first] = originals
   if (!least && originals.size === 1 && rows.filter(r => r.topic === first.topic).length === twins.size + 1) {
     const repeated = `${twins.size === 1 ? 'twice' : `${number(twins.size + 1)} times`} in ${first.topic}`

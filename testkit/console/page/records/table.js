@@ -3,7 +3,7 @@ import { h, make, show } from '../dom.js'
 import { go, parseRecord, place, showsOldest, showsRecords } from './address.js'
 import { fixtureButton } from './changes.js'
 import { Listing, repeats } from './listing.js'
-import { onOverview } from './nav.js'
+import { onEnded, onOverview } from './nav.js'
 import { rows } from './rows.js'
 import { parseTime } from './text.js'
 import { pager, result, tools } from './tools.js'
@@ -49,9 +49,11 @@ class Table {
     on(this.#parts.tools, 'submit', event => this.#jump(event))
     on(this.#parts.tools, 'change', ({ target }) => target.id === 'partition' && this.#filter(target.value))
     const stopOverview = onOverview((overview, error) => error || this.#learn(overview.topics))
+    const stopEnded = onEnded(names => this.#forget(names))
     const clock = setInterval(() => this.#tick(), tickEvery)
     this.#stopped.signal.onabort = () => {
       stopOverview()
+      stopEnded()
       clearInterval(clock)
     }
   }
@@ -70,14 +72,14 @@ class Table {
     const before = this.where, where = place()
     if (!showsRecords()) return
     this.where = where
-    if (!before || ['topic', 'partition', 'q', 'offset', 'time'].some(name => before[name] !== where[name])) this.#restart()
+    if (!before || ['topic', 'partition', 'q', 'offset', 'time', 'after'].some(name => before[name] !== where[name])) this.#restart()
     else this.#draw()
   }
 
   #restart() {
     this.listing?.close()
     this.listing = new Listing(this.where, () => this.#drawSoon(), () => this.#holds())
-    this.#toOldest = showsOldest(this.where)
+    this.#toOldest = showsOldest(this.where) || this.where.after !== ''
     this.paused = false
     this.mistake = ''
     this.#draw()
@@ -107,7 +109,15 @@ class Table {
     this.#drawSoon()
   }
 
-  #filter(partition) { go({ ...this.where, partition, offset: null, record: null }) }
+  // forget reloads rows of deleted topics. A listing that follows the logs removes them itself.
+  #forget(topics) {
+    if (!this.listing.following && this.listing.rows.some(row => topics.includes(row.topic))) this.#restart()
+  }
+
+  #filter(partition) { go({ ...this.where, partition, offset: null, after: '', record: null }) }
+
+  // goTo lets the table begin at an offset, at a time or after a cursor; without one, at the newest record.
+  #goTo(start) { go({ ...this.where, offset: null, time: null, after: '', ...start }) }
 
   // press runs the action of a button. If that removes the button, the keyboard continues at the tools.
   #press(button) {
@@ -117,17 +127,21 @@ class Table {
   }
 
   #act(action) {
-    const { listing, where } = this
+    const { listing } = this
     const actions = {
       stop: () => listing.stop(),
       again: () => this.#restart(),
       pause: () => { this.paused = !this.paused },
       on: () => listing.searchOn(),
-      older: () => listing.endsAtGap ? go({ ...where, offset: null, time: listing.rows.at(-1).timestamp }) : listing.older(),
-      oldest: () => go({ ...where, offset: null, time: 0 }),
-      newer: () => listing.from === 0 ? actions.newest() : listing.newer(),
+      older: () => listing.endsAtGap ? this.#goTo({ time: listing.rows.at(-1).timestamp }) : listing.older(),
+      oldest: () => this.#goTo({ time: 0 }),
+      newer: () => {
+        if (listing.from > 0) listing.newer()
+        else if (listing.newerCursor && listing.dropped === 0) this.#goTo({ after: listing.newerCursor })
+        else actions.newest()
+      },
       newest: () => {
-        if (listing.jumped) go({ ...where, offset: null, time: null })
+        if (listing.jumped) this.#goTo({})
         else if (listing.dropped > 0 || listing.outdated) this.#restart()
         else listing.newest()
       },
@@ -146,10 +160,10 @@ class Table {
     this.mistake = ''
     if (oldest && where.q) this.mistake = 'A search runs from the newest record to the oldest. Clear it to go to the oldest records.'
     else if (oldest) this.#act('oldest')
-    else if (offset && where.topic && named !== null) go({ ...where, partition: named, offset, time: null })
+    else if (offset && where.topic && named !== null) this.#goTo({ partition: named, offset })
     else if (offset && where.topic) this.mistake = `Choose a partition, or type it before the offset: 0@${offset}`
     else if (offset) this.mistake = 'An offset needs a topic. Choose one first.'
-    else if (time !== null || newest) go({ ...where, offset: null, time })
+    else if (time !== null || newest) this.#goTo({ time })
     else this.mistake = 'Type a time such as 14:30, 2026-05-17 14:30 or 2h ago, an offset, or oldest.'
     this.#draw()
   }

@@ -58,6 +58,7 @@ function live({ listing, where, paused, gone }) {
   const { follower, held, dropped, from } = listing, soft = text => h('span', { class: 'soft' }, text)
   if (gone) return soft('The topic was deleted')
   if (showsOldest(where)) return [soft('The oldest records of each partition'), button('newest', 'Newest')]
+  if (where.after) return [soft('The next records of each partition'), button('newest', 'Newest')]
   if (listing.jumped) {
     const start = where.offset !== null ? `offset ${where.offset}` : `${dayOf(where.time)} ${timeOf(where.time).slice(0, 8)}`
     return [soft(`Up to ${start}`), button('newest', 'Newest')]
@@ -80,13 +81,16 @@ function live({ listing, where, paused, gone }) {
 // pager shows which rows are displayed, or why there are none.
 export function pager({ listing, where, gone }) {
   const { page, run, hasOlder } = listing, first = listing.dropped + listing.from + 1
-  if (page.length === 0 && listing.from === 0) return !where.q && !gone && h('p', { class: 'soft nothing' }, nothing(listing, where))
+  if (page.length === 0 && listing.from === 0) {
+    const newer = listing.newerCursor && button('newer', 'Newer')
+    return !where.q && !gone && [h('p', { class: 'soft nothing' }, nothing(listing, where)), newer]
+  }
   if (where.q && first === 1 && !hasOlder) return null
   const atStart = !hasOlder && listing.complete && !where.q
   const shown = page.length > 0 ? `Rows ${number(first)}–${number(first + page.length - 1)}` : run.running ? 'Loading…' : 'No rows'
   return [
     h('span', { class: 'soft' }, shown, atStart && '. There are no older records.', !hasOlder && !where.q && leftOut(listing, '. ')),
-    button('newer', 'Newer', { 'aria-disabled': first === 1 }),
+    button('newer', 'Newer', { 'aria-disabled': first === 1 && !listing.newerCursor }),
     button('older', 'Older', { 'aria-disabled': !hasOlder || run.running }),
     !where.q && button('oldest', 'Oldest', { 'aria-disabled': !hasOlder || showsOldest(where) }),
   ]
@@ -97,9 +101,10 @@ function leftOut({ run: { end }, warnings }, before) {
   return end?.why && !end.next && warnings.length === 0 ? `${before}${end.why[0].toUpperCase()}${end.why.slice(1)}.` : ''
 }
 
-function nothing(listing, { topic, partition }) {
+function nothing(listing, { topic, partition, after }) {
   const { run, complete, jumped, warnings } = listing
   if (run.running) return 'Loading…'
+  if (after && run.end && warnings.length === 0) return 'There are no newer records.'
   if (!complete || warnings.length > 0) return leftOut(listing, 'No record was found. ')
   if (jumped) return 'There are no records that old.'
   const none = partition !== null ? 'This partition has no' : topic ? 'This topic has no' : 'There are no'

@@ -21,7 +21,7 @@ export function showTopic(element, name) {
     redraw()
   })
   const { stop } = poll(() => `api/topic?${query({ name })}`, (topic, error) => {
-    last = { topic: error?.includes(' does not exist') ? null : topic, error }
+    last = { topic, error }
     redraw()
   })
   return () => {

@@ -3,7 +3,7 @@ import { h, make } from '../dom.js'
 import { go, place, recordName, showsRecords } from './address.js'
 import { newTopicButton } from './changes.js'
 import { showGroup } from './group.js'
-import { showNav } from './nav.js'
+import { onEnded, showNav } from './nav.js'
 import { showProblems } from './problems.js'
 import { showRecord } from './record.js'
 import { showSearch } from './search.js'
@@ -38,11 +38,22 @@ export function showRecords(element, head) {
     heir?.focus({ preventScroll: true })
   }
 
+  // forget draws again what may have facts about an earlier run or a deleted topic. The table and the opened record follow the
+  // deletion of their own topics.
+  function forget(topics, isRestart) {
+    if (isRestart) main.clear()
+    if (isRestart || !topics.includes(place().record?.topic)) side.clear()
+    follow()
+  }
+
   addEventListener('hashchange', follow, { signal })
   addEventListener('keydown', closeOnEscape, { signal })
   menu.addEventListener('click', () => unfold(menu.getAttribute('aria-expanded') !== 'true'))
   nav.addEventListener('click', click => click.target.closest('a') && unfold(false))
-  const stops = [main.clear, side.clear, showNav(nav, newTopicButton()), showSearch(head), showProblems(problems), () => stopped.abort()]
+  const stops = [
+    main.clear, side.clear, showNav(nav, newTopicButton()), showSearch(head), showProblems(problems), onEnded(forget),
+    () => stopped.abort(),
+  ]
   follow()
   return () => {
     for (const stop of stops) stop()

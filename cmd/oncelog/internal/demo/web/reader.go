@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"strconv"
 	"sync/atomic"
-
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 )
 
 // A reader is the user who follows a demo on the page. With the pace "step", the demo waits for the user after each explanation.
@@ -84,22 +82,4 @@ func (s *stage) stop(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 	case <-r.Context().Done():
 	}
-}
-
-// clean handles a request to delete the topics and groups that demos have left, and those of the console page's lessons
-// that ?lesson= names. It fails while a demo is running.
-func (s *stage) clean(w http.ResponseWriter, r *http.Request) {
-	if playing := s.playing.Load(); playing != nil {
-		http.Error(w, "demo "+playing.demo+" plays: stop it first", http.StatusConflict)
-		return
-	}
-	var lessons []string
-	for _, id := range r.URL.Query()["lesson"] {
-		lessons = append(lessons, "lesson-"+id)
-	}
-	if err := demo.Clean(r.Context(), s.brokers, s.access, lessons...); err != nil {
-		http.Error(w, err.Error(), http.StatusBadGateway)
-		return
-	}
-	w.WriteHeader(http.StatusNoContent)
 }

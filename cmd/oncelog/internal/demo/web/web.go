@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,9 @@ type stage struct {
 	healthy func() bool     // reports whether no broker is down, paused or isolated
 	network *memnet.Network // replaces TCP in tests
 	playing atomic.Pointer[reader]
+
+	lessonsMu sync.Mutex
+	lessons   map[string]demo.Topic // the newest topic of each name that a lesson has created
 }
 
 // A Demo is a demo as the page lists it.
@@ -44,17 +48,21 @@ type Demo struct {
 //	                              after each explanation, fast does not, and step waits for the next route
 //	POST   /api/demos/{name}/next continues after the explanation with the number ?step=N
 //	POST   /api/demos/{name}/stop ends it, and responds when another one can start
-//	DELETE /api/demos/topics      deletes the topics and groups that demos have left. ?lesson=acks also deletes
-//	                              those of that lesson, and may be repeated
+//	GET    /api/demos/topics      lists the topics and groups that demos and lessons have left
+//	PUT    /api/demos/topics      adds the topic ?name=, which a lesson has created, to that list
+//	DELETE /api/demos/topics      deletes the part of that list that is in the body; without one, those of demos
 //
 // healthy reports whether none of the brokers is down, paused or isolated.
 func Handler(brokers []string, access demo.Access, inside proxy.Inside, events *event.Ring, healthy func() bool) http.Handler {
 	s, mux := &stage{brokers: brokers, access: access, inside: inside, events: events, healthy: healthy}, http.NewServeMux()
+	s.lessons = map[string]demo.Topic{}
 	mux.HandleFunc("GET /api/demos", s.list)
 	mux.HandleFunc("POST /api/demos/{name}", s.play)
 	mux.HandleFunc("POST /api/demos/{name}/next", s.next)
 	mux.HandleFunc("POST /api/demos/{name}/stop", s.stop)
-	mux.HandleFunc("DELETE /api/demos/topics", s.clean)
+	mux.HandleFunc("GET /api/demos/topics", s.withCleaner(s.listLeftovers))
+	mux.HandleFunc("PUT /api/demos/topics", s.withCleaner(s.addLessonTopic))
+	mux.HandleFunc("DELETE /api/demos/topics", s.withCleaner(s.clean))
 	return mux
 }
 
