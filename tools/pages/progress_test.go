@@ -7,10 +7,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// learn waits until a tab shows the topic of a lesson.
+// learn waits until a tab shows the topic and the form of a lesson.
 func learn(t *testing.T, tb *tab, lesson string) learner {
 	t.Helper()
 	tb.until(t, patience, "the lesson's log", fmt.Sprintf(`document.querySelector('#lanes [data-partition^="lesson-%s"]')`, lesson))
+	tb.until(t, patience, "the form", `document.querySelector('[data-do=send]').checkVisibility()`) // it can follow the logs
 	return learner{t, tb}
 }
 
