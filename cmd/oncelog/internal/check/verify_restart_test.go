@@ -137,9 +137,11 @@ func TestTopicThatMayStillExistIsNotLost(t *testing.T) {
 		return hidesTopic("written").and(plantedBug{request: func(kmsg.Request) bool { return broker == 2 && since > 30*time.Second }})
 	}
 	for name, scene := range map[string]restartScene{
-		"it is there":            {brokers: 1},
-		"it has no records":      {brokers: 1, after: lacking("unused", forever)},
-		"it appears late":        {brokers: 1, after: lacking("written", func(_ int, since time.Duration) bool { return since < 55*time.Second })},
+		"it is there":       {brokers: 1},
+		"it has no records": {brokers: 1, after: lacking("unused", forever)},
+		"it appears late": {brokers: 1, after: lacking("written", func(_ int, since time.Duration) bool {
+			return since < 55*time.Second
+		})},
 		"one broker has it":      {brokers: 3, after: lacking("written", func(broker int, _ time.Duration) bool { return broker != 2 })},
 		"one broker has stopped": {brokers: 3, after: oneIsDown},
 	} {
