@@ -23,6 +23,8 @@ func TestTheListCountsLikeRecords(t *testing.T) {
 	const want = "All topics,orders 45,wide unknown,zebra 1"
 	const listed = `[...document.querySelectorAll('[data-key=own] button')].map(e => e.textContent.trim()).join()`
 	tb.until(t, patience, want, fmt.Sprintf(`%s === %q`, listed, want))
+	tb.chooseTopic(t, "wide")
+	tb.untilText(t, ".verdict", "No duplicate among the 1 record checked")
 	tb.chooseTopic(t, "zebra")
 	tb.until(t, patience, "its record", `document.querySelector('[data-partition="zebra-0"] .batch')`)
 	tb.quiet(t)

@@ -11,12 +11,14 @@ const sizeOf = b => b.last - b.base + 1
 // inside a compacted batch.
 export const storedIn = (p, b) => Math.min(b.last - Math.max(b.base, p.start) + 1, sizeOf(b) - (b.compacted ?? 0))
 
-// totalsOf returns the totals of a view. If partial is set, they cover only the newest batches of some log.
+// totalsOf returns the totals of a view. If partial is set, they cover only the newest batches of some log, or not
+// all partitions.
 // unread counts the partitions that they may not cover, because their leaders did not respond.
 export function totalsOf(view) {
   const c = {
     acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0, checked: 0, fresh: 0, unread: 0, partial: false, untold: false,
   }
+  c.partial = view.topics().some(t => t.omitted) || Boolean(view.state.stale) && view.partitions().length === 0
   const writes = Map.groupBy(view.exchanges().flatMap(x => stores(x).map(e => ({ x, e }))), ({ e }) => `${partitionName(e)}/${e.offset}`)
   const appended = Map.groupBy(view.events.filter(e => ['append', 'marker'].includes(e.kind) && e.offset >= 0), partitionName)
   for (const p of view.partitions()) {
