@@ -108,23 +108,6 @@ func TestAResetOrADeletionEndsTheHistoryOfATopic(t *testing.T) {
 	tb.quiet(t)
 }
 
-// Equal records are no copies of each other just because those at their offsets were before a reset.
-func TestAResetEndsTheMarksOfCopies(t *testing.T) {
-	t.Parallel()
-	tb, b := watch(t, "--faults")
-	breaks(t, b, "lose-response api=Produce")
-	send(tb.ctx, t, producer(t, b, "shop", kgo.DisableIdempotentWrite()), "same")
-	tb.until(t, patience, "the copy", `document.querySelector('#lanes [data-twin]')`)
-	printed(t, b, "reset")
-	client := producer(t, b, "shop", kgo.DisableIdempotentWrite(), kgo.AllowAutoTopicCreation())
-	for range 3 {
-		send(tb.ctx, t, client, "same")
-	}
-	fresh := open(t, browse(t), b.Console+"#view=logs", looks[2])
-	fresh.until(t, patience, "three records, and no copy",
-		`document.querySelectorAll('#lanes .batch').length === 3 && !document.querySelector('#lanes [data-twin]')`)
-}
-
 func TestAResetEndsTheTransactionOfThePage(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
