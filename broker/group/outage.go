@@ -67,13 +67,13 @@ func (g *consumerGroup) restartDeadlines(m *consumer.Member, settings consumer.C
 // excuseMember restarts the deadlines of a member of a share group or a KIP-848 consumer group if err, the result of its request,
 // means that the coordinator could not store the change. A coordinator can be unable to write while it serves all other requests.
 func (s *servedPartition) excuseMember(ctx context.Context, group, memberID string, err error) {
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || !s.shard.Ready() { // the next coordinator starts new sessions
 		return
 	}
 	if code := appendError(err); code != kerr.CoordinatorNotAvailable && code != kerr.NotCoordinator {
 		return
 	}
-	_ = s.shard.View(ctx, func(v *view) { // if it fails, all deadlines restart when a coordinator serves again
+	_ = s.shard.ViewUnfenced(ctx, func(v *view) { // if it fails, all deadlines restart when a coordinator serves again
 		if g := v.consumers[group]; g != nil && g.Member(memberID) != nil {
 			g.restartDeadlines(g.Member(memberID), s.c.config.settings(group, g.Share), v.now())
 			v.wake(g)
