@@ -1,9 +1,10 @@
 /** A Kafka-compatible broker for your tests, without Docker. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
 import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
+import { buffer } from 'node:stream/consumers'
 import { ask, cleanUpTimeout, recordsOf, type Header, type StoredRecord } from './api'
 import { checked } from './arguments'
 import { Faults } from './faults'
@@ -203,9 +204,20 @@ function requestsTo(console: string, reads: Reads, problems: Problems): Requests
       await problems.explainFailed()
       if (fixture === undefined) await ask(console, 'POST', '/api/reset', {})
       // With keep_times, the broker refuses an empty file.
-      else await ask(console, 'POST', '/api/reset', { keep_times: 'false' }, await readFile(fixture))
+      else await ask(console, 'POST', '/api/reset', { keep_times: 'false' }, await readFixture(fixture))
     }
   }
+}
+
+/** Reads a file or a pipe, but no more of it than the broker accepts. */
+async function readFixture(name: string | URL): Promise<Buffer> {
+  const maxMB = 64
+  const content = await buffer(createReadStream(name, { end: maxMB << 20 })) // the end is inclusive
+  if (content.length > maxMB << 20) {
+    const advice = 'write further records with oncelog produce --input json'
+    throw new Error(`${String(name)}: a fixture can have at most ${String(maxMB)} MB: ${advice}`)
+  }
+  return content
 }
 
 function within(timeout = 30_000): { timeout: string } {

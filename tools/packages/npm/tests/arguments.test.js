@@ -1,5 +1,6 @@
 // Tests that the installed package ignores no argument.
 const assert = require('node:assert/strict')
+const { rmSync, truncateSync, writeFileSync } = require('node:fs')
 const { test } = require('node:test')
 const oncelog = require('oncelog')
 
@@ -35,4 +36,15 @@ test('a method can be a callback', async t => {
   await Promise.all(['drop topic=odrers'].map(kafka.fault))
   await assert.rejects(kafka.endFaults(t), /never happened/)
   await kafka.stop(t)
+})
+
+test('a huge fixture is refused', async t => {
+  const kafka = await oncelog.start()
+  t.after(kafka.stop)
+  writeFileSync('huge.jsonl', '')
+  t.after(() => rmSync('huge.jsonl'))
+  truncateSync('huge.jsonl', 5 * 2 ** 30)
+  for (const fixture of ['huge.jsonl', '/dev/zero']) {
+    await assert.rejects(kafka.reset({ fixture }), { message: new RegExp(`^${fixture}: a fixture can have at most 64 MB`) })
+  }
 })

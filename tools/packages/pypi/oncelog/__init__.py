@@ -158,7 +158,19 @@ class Broker:
         if fixture is None:
             ask(self.console, "POST", "/api/reset")
         else:  # with keep_times, the broker refuses an empty file
-            ask(self.console, "POST", "/api/reset", Path(fixture).read_bytes(), keep_times="false")
+            ask(self.console, "POST", "/api/reset", _read_fixture(fixture), keep_times="false")
+
+
+def _read_fixture(name: str | PathLike[str]) -> bytes:
+    """Read a file or a pipe, but no more of it than the broker accepts."""
+    max_mb = 64
+    with Path(name).open("rb") as file:
+        content = file.read((max_mb << 20) + 1)
+    if len(content) > max_mb << 20:
+        raise RuntimeError(
+            f"{name}: a fixture can have at most {max_mb} MB: write further records with oncelog produce --input json"
+        )
+    return content
 
 
 @contextmanager

@@ -62,3 +62,12 @@ def test_the_member_of_an_enum_names_its_value(kafka: oncelog.Broker):
     topic = Enum("Topic", {"ORDERS": "orders"}, type=str).ORDERS
     kafka.send(topic, "a")
     assert len(kafka.records(topic)) == 1
+
+
+def test_a_huge_fixture_is_refused(kafka, tmp_path):
+    huge = tmp_path / "huge.jsonl"
+    with huge.open("wb") as file:
+        file.truncate(5 << 30)
+    for name in huge, "/dev/zero":
+        with pytest.raises(RuntimeError, match=re.escape(f"{name}: a fixture can have at most 64 MB")):
+            kafka.reset(fixture=name)

@@ -9,11 +9,14 @@ import io.github.oncelog.Broker;
 import io.github.oncelog.Oncelog;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.RandomAccessFile;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
 
 @Oncelog(flags = "--schema-registry=localhost:0")
 class FlagsTest {
@@ -53,6 +56,16 @@ class FlagsTest {
     @Test
     void anInvalidRuleIsRefused(@Oncelog Broker kafka) {
         assertRefuses(IOException.class, "lose-anser", () -> kafka.fault("lose-anser api=Produce"));
+    }
+
+    @Test
+    void aHugeFixtureIsRefused(@Oncelog Broker kafka, @TempDir Path directory) throws IOException {
+        Path huge = directory.resolve("huge.jsonl");
+        try (var file = new RandomAccessFile(huge.toFile(), "rw")) {
+            file.setLength(5L << 30);
+        }
+        assertRefuses(IOException.class, "huge.jsonl: a fixture can have at most 64 MB", () -> kafka.reset(huge));
+        assertRefuses(IOException.class, "/dev/zero: a fixture can have at most 64 MB", () -> kafka.reset(Path.of("/dev/zero")));
     }
 
     @Test

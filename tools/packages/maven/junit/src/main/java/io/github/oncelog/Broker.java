@@ -5,9 +5,11 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import io.github.oncelog.internal.BrokerProcess;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpRequest;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -271,7 +273,21 @@ public final class Broker {
 
     /** Resets the broker, and loads a fixture: a file with topics, records and group offsets, as {@code oncelog save} writes it. */
     public void reset(Path fixture) throws IOException, InterruptedException {
-        api().post("/api/reset?keep_times=false", HttpRequest.BodyPublishers.ofFile(fixture)); // so that an empty file is refused
+        var body = HttpRequest.BodyPublishers.ofByteArray(readFixture(fixture));
+        api().post("/api/reset?keep_times=false", body); // so that an empty file is refused
+    }
+
+    /** Reads a file or a pipe, but no more of it than the broker accepts. */
+    private static byte[] readFixture(Path fixture) throws IOException {
+        final int maxMegabytes = 64;
+        try (InputStream in = Files.newInputStream(fixture)) {
+            byte[] content = in.readNBytes(maxMegabytes << 20);
+            if (in.read() >= 0) {
+                throw new IOException(fixture + ": a fixture can have at most " + maxMegabytes
+                        + " MB: write further records with oncelog produce --input json");
+            }
+            return content;
+        }
     }
 
     Optional<String> findSchemaRegistry() {
