@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -43,7 +44,7 @@ func userCreate(a *cli.App) *cobra.Command {
 					return cli.Usage("--mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512, not %q", name)
 				}
 			}
-			password, err := newPassword(a, file)
+			password, err := awaitPassword(cmd.Context(), a, file)
 			if err != nil {
 				return err
 			}
@@ -71,6 +72,28 @@ func StoreUser(ctx context.Context, admin *kadm.Client, user, password string, i
 		}
 	}
 	return nil
+}
+
+// awaitPassword returns the result of newPassword, unless ctx is done first. It then turns the echo
+// of a terminal on again.
+func awaitPassword(ctx context.Context, a *cli.App, file string) (string, error) {
+	restore := func() error { return nil }
+	if in, ok := a.In.(*os.File); ok && file == "" && term.IsTerminal(int(in.Fd())) {
+		state, err := term.GetState(int(in.Fd()))
+		if err != nil {
+			return "", cli.Usage("read the password: %w", err)
+		}
+		restore = func() error { return term.Restore(int(in.Fd()), state) }
+	}
+	var password string
+	err := cli.Interruptible(ctx, func() (err error) {
+		password, err = newPassword(a, file)
+		return err
+	})
+	if err != nil {
+		return "", errors.Join(err, restore())
+	}
+	return password, nil
 }
 
 // newPassword reads a password from the first line of file or, if file is empty, from a terminal prompt or standard

@@ -203,6 +203,9 @@ func chaosRun(ctx context.Context, a *cli.App, f *chaosFlags, recorder *verify.R
 			targets.TransactionalIDs = nil
 		}
 		rounds, skipped, err = nemesis.Run(ctx, c, recorder, targets, nemesis.Options{Seed: f.seed, For: f.time, Faults: f.faults, Every: f.every, Say: logf, Calm: load.Calm})
+		if ctx.Err() != nil { // Ctrl-C also stops the brokers, for which Finish would wait
+			return errors.Join(ctx.Err(), err, load.Abort())
+		}
 		logf("the clients leave, and all is read; if a broker is stuck, this can take minutes")
 		return errors.Join(err, load.Finish(ctx))
 	})

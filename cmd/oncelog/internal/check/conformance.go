@@ -26,8 +26,8 @@ func ConformanceCommand(a *cli.App) *cobra.Command {
 		Short: "Check whether a broker responds as Apache Kafka does",
 	}
 	a.FormatFlag(cmd)
-	cmd.AddCommand(conformanceList(a), conformanceRun(a), conformanceReport(a), conformanceDiff(a), conformanceExplain(a),
-		conformanceRecord(a), conformanceMatrix(a))
+	cmd.AddCommand(conformanceList(a), conformanceRun(a), cli.EndsAtInterrupt(conformanceReport(a)),
+		cli.EndsAtInterrupt(conformanceDiff(a)), conformanceExplain(a), conformanceRecord(a), cli.EndsAtInterrupt(conformanceMatrix(a)))
 	return cmd
 }
 

@@ -21,7 +21,7 @@ import (
 func VerifyCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "verify", Short: "Test whether a broker keeps its promises while things break"}
 	a.FormatFlag(cmd)
-	cmd.AddCommand(verifyRun(a), verifyChaos(a), verifyAcks(a), verifyCheck(a))
+	cmd.AddCommand(verifyRun(a), verifyChaos(a), verifyAcks(a), cli.EndsAtInterrupt(verifyCheck(a)))
 	return cmd
 }
 

@@ -131,8 +131,12 @@ func ExplainDeleted(err error) error {
 	return err
 }
 
-// ExitCode returns the exit code that err causes. ctx tells whether the command was interrupted.
+// ExitCode returns the exit code that err causes. If ctx is done, the command was interrupted, and
+// err is taken for a result of that.
 func ExitCode(ctx context.Context, err error) int {
+	if ctx.Err() != nil {
+		return ExitInterrupted
+	}
 	var exit *exitError
 	if errors.As(err, &exit) {
 		return exit.code
@@ -140,9 +144,6 @@ func ExitCode(ctx context.Context, err error) int {
 	var ended *processes.EndedError // a broker of dev --processes, which has printed the cause
 	if errors.As(err, &ended) {
 		return max(ended.ExitCode(), ExitFailed)
-	}
-	if ctx.Err() != nil {
-		return ExitInterrupted
 	}
 	switch {
 	case isNoResponse(err):

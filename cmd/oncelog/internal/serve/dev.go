@@ -139,7 +139,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 			if f.tethered {
 				ctx, _ = cancelAtEOF(ctx, a)
 			}
-			return dev(ctx, a, &f, portGiven)
+			return interruptedStart(ctx, dev(ctx, a, &f, portGiven))
 		},
 	}
 	f.on(cmd)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -270,9 +271,9 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 		return parent.Respond(ctx, one, a.Out)
 	})
 	if f.inImage {
-		return withVolumeAdvice(err, dirs)
+		err = withVolumeAdvice(err, dirs)
 	}
-	return err
+	return interruptedStart(ctx, err)
 }
 
 // untilEOF is the flag with which a parent program starts brokers that exit when it does, however it ends. dev
@@ -285,6 +286,15 @@ func cancelAtEOF(ctx context.Context, a *cli.App) (context.Context, processes.Pa
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, cancel := context.WithCancel(ctx)
 	return ctx, processes.WatchParent(a.In, cancel)
+}
+
+// interruptedStart returns err, with the exit code of an interrupt if the end of ctx has caused it.
+// Unlike a signal, the end of standard input does not end the context that App.Report gets.
+func interruptedStart(ctx context.Context, err error) error {
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		return cli.Failed(cli.ExitInterrupted, "%w", err)
+	}
+	return err
 }
 
 func hasSeveralVoters(properties map[string]string) bool {
