@@ -57,6 +57,7 @@ jobs:
           - {run: make race, minutes: 45} # like test-all, with new seeds; .ci/run has fixed ones
           - {run: make race RACE=./cmd/... && make race RACE=./protocol/..., minutes: 60}
           - {run: make pages, minutes: 45} # unlike .ci/run, it repeats no failed test
+          - run: make build && ONCELOG_SEED=$(date +%s) tools/pages/run.sh -run TestGeneratedVisits -seeds 50
           - run: GOMEMLIMIT=off make test-all PKG=./cmd/oncelog/e2e RUN=TestRoutesHaveBoundedMemory # garbage counts too
           # The disk tests skip themselves unless they may mount file systems.
           - {run: 'sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make fulldisk baddisk', minutes: 90}

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -47,6 +48,13 @@ func dev(t *testing.T, args ...string) broker {
 // start starts the oncelog server command args, to run until the test ends, and returns its addresses.
 func start(t *testing.T, args ...string) broker {
 	t.Helper()
+	b, _ := startStoppable(t, args...)
+	return b
+}
+
+// startStoppable is like start, and also returns a function that ends the command earlier.
+func startStoppable(t *testing.T, args ...string) (broker, func()) {
+	t.Helper()
 	cmd := exec.Command(oncelog(t), append(args, "-o", "json")...)
 	cmd.Args[0] = "bin/oncelog" // as users type it in a clone
 	cmd.Stderr = logFile(t, args[0])
@@ -61,12 +69,13 @@ func start(t *testing.T, args ...string) broker {
 	if err := json.NewDecoder(bufio.NewReader(out)).Decode(&banner); err != nil {
 		t.Fatalf("the banner of oncelog %s: %v", args[0], err)
 	}
-	t.Cleanup(func() {
+	stop := sync.OnceFunc(func() {
 		if err := errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Wait()); err != nil {
 			t.Errorf("oncelog %s ends with %v", args[0], err)
 		}
 	})
-	return banner
+	t.Cleanup(stop)
+	return banner, stop
 }
 
 // logFile creates a file in out/logs for the log of a server command. It is removed only if the test passes, so it also
