@@ -88,7 +88,7 @@ export async function follow(store, rulesChanged) {
   do await refresh()
   while (!store.loaded && await rest())
   addEventListener('hashchange', () => {
-    if (showsRecords()) store.fresh = false
+    if (showsRecords()) store.leave()
     else if (!store.fresh) refresh()
   })
   document.addEventListener('visibilitychange', listenIfSeen)

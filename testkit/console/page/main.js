@@ -156,9 +156,12 @@ const does = {
 for (const part of [...Object.values(parts), player]) Object.assign(does, part.actions)
 
 // act runs the action of an element. Sending a record or injecting a fault returns the page from the past to the present.
+// After a return to the logs it waits for the events that the page has missed, because a reset among them would end the action's result.
 function act(element) {
   if (store.at !== null && !page.running && element.closest('.dock')) store.seek(null)
-  return attempt(() => press(element, () => does[element.dataset.do](element.dataset.arg, page, store)))
+  const { do: name, arg } = element.dataset, run = () => does[name](arg, page, store)
+  const behind = element.closest('#logs') && store.catchingUp()
+  return attempt(() => press(element, behind ? () => behind.then(run) : run))
 }
 
 // attempt calls an action, stores its error message for display, and schedules a redraw.

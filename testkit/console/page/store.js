@@ -32,6 +32,7 @@ export class Store {
   #endListeners = []
   #opened = 0 // the newest event at the first snapshot of this run
   #topics = new Map() // by name: the id in the newest snapshot, and that snapshot's event
+  #missed = null // since the view of logs was left: the event that the store must reach, and a promise of that
   #ahead = 0 // milliseconds that the server's clock is ahead of this machine's
   #drawn = 0 // start of the last redraw
   #rested = 0 // earliest time for the next redraw
@@ -104,6 +105,7 @@ export class Store {
     this.#snapshots.push(taken)
     if (this.#snapshots.length > maxSnapshots) this.#snapshots.splice(1, 1)
     this.#ahead = (Date.parse(state.at) || Date.now()) - Date.now()
+    if (this.#missed && (!this.fresh || restarted)) this.#missed.event = restarted ? 0 : state.event
     this.loaded = this.fresh = true
     this.state = this.at === null ? state : this.#before(this.at) // this adds the records of batches that were new when the user went back
     this.changed()
@@ -114,6 +116,7 @@ export class Store {
   add(event) {
     if (event.n <= this.last) return false
     this.last = event.n
+    this.#noteProgress()
     if (isInternal(event.topic) || isBackground(event)) return false
     if (event.kind === 'broker' && !this.live.saved) this.#noteEnd(event)
     this.events.push(event)
@@ -196,6 +199,24 @@ export class Store {
     const lost = yes ? '' : why
     if (lost !== this.lost) this.changed()
     this.lost = lost
+    this.#noteProgress()
+  }
+
+  // leave notes that the store gets no snapshots and events for a while.
+  leave() {
+    this.fresh = false
+    this.#missed ??= { ...Promise.withResolvers(), event: Infinity }
+    this.#missed.event = Infinity
+  }
+
+  // catchingUp returns a promise that resolves when the store has all that it missed since leave, or the server fails. If it misses
+  // nothing, it returns undefined.
+  catchingUp() { return this.#missed?.promise }
+
+  #noteProgress() {
+    if (!this.#missed || !this.lost && this.last < this.#missed.event) return
+    this.#missed.resolve()
+    this.#missed = null
   }
 
   // seek shows the cluster as it was after event n, or the present if n is null.
