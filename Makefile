@@ -198,7 +198,7 @@ soak: site ## run demos and faults in the playground for ten minutes, and measur
 crash: ## kill a broker ROUNDS times under load
 	$(GO) test -count=1 -run '^TestKilledUnderLoad$$' -v -timeout 30m ./cmd/oncelog/e2e -rounds $(ROUNDS) -seed $(SEED)
 
-producers: $(if $(PROGRAM),,build) ## stop, kill and pause brokers and fail their disks, under clients of Java, confluent-kafka and aiokafka
+producers: $(if $(PROGRAM),,build) ## stop, kill and pause brokers and fail their disks, under the clients of five libraries
 	tools/followers/run.sh -producers -trials '$(ONLY)' $(if $(QUICK),-quick) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
 
 judge: ## fuzz how three replicas append, with LEADERSHIPS changes of leader

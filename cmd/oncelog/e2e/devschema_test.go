@@ -104,7 +104,7 @@ func TestAMistakeInASchemaStopsDevBeforeItsBrokers(t *testing.T) {
 		"a=" + dir + "cut.avsc":     {"cut.avsc", "unexpected EOF"},
 		"a=" + dir + "empty.avsc":   {"empty.avsc", "unexpected EOF"},
 		"a=" + dir + "odd.avsc":     {"odd.avsc", "invalid character"},
-		"a=" + dir + "large.avsc":   {"large.avsc", "at most 1048576"},
+		"a=" + dir + "large.avsc":   {"large.avsc", "longer than 1 MB"},
 		"a=" + dir + "length.json":  {"length.json", "minLength"},
 		"a=" + dir + "type.proto":   {"type.proto", "Money"},
 		"a=" + dir + "syntax.proto": {"syntax.proto", "syntax error"},
