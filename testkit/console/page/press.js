@@ -1,4 +1,5 @@
 // The buttons whose request is under way. Such a button shows that, and cannot start another request.
+// A double click presses only the button that the user has seen.
 
 /** @type {Map<string | Element, Promise<unknown>>} by the key of the button */
 const underWay = new Map()
@@ -27,6 +28,18 @@ export async function press(button, action) {
     if (key === button) for (const name in marks) button.removeAttribute(name)
   }
 }
+
+let firstLabel // of the button that the first click of a series has hit
+
+// A press can put another button under the pointer, such as Start again in place of Kill, or a new plan above the button of a dialog.
+document.addEventListener('click', click => {
+  const button = /** @type {Element} */ (click.target).closest('button')
+  if (click.detail <= 1) firstLabel = button?.textContent
+  else if (button && (button.textContent !== firstLabel || button.matches('dialog .submit'))) {
+    click.preventDefault()
+    click.stopPropagation()
+  }
+}, { capture: true })
 
 /**
  * release lets the buttons of these actions be pressed again, although the actions have not ended.
