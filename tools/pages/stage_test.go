@@ -273,3 +273,18 @@ func TestTheFirstFrameOfADemoHasItsWidth(t *testing.T) {
 		t.Errorf("the diagram takes %.0f%% of its column", 100*share)
 	}
 }
+
+func TestTheMenuOfADemoLeavesItsButtonsFree(t *testing.T) {
+	t.Parallel()
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
+	tb.offer(t, "one-message", false)
+	tb.hit(t, `[data-do="demo"]`)
+	tb.hit(t, `#stage [aria-label="More"]`)
+	for _, width := range []int64{390, 599, 600, 1280} {
+		tb.do(t, chromedp.EmulateViewport(width, 800))
+		if gap := eval[float64](t, tb, `document.getElementById('demo-menu').getBoundingClientRect().top -
+			document.querySelector('.toolbar .controls').getBoundingClientRect().bottom`); gap < 0 {
+			t.Errorf("at %d pixels, the menu covers %.0f pixels of the buttons", width, -gap)
+		}
+	}
+}
