@@ -284,3 +284,15 @@ func TestABacklogIsPagedForward(t *testing.T) {
 	tb.untilText(t, "#headline", "elsewhere is in 1 record")
 	tb.quiet(t)
 }
+
+// A move asks whether its group is a share group. The response that it is not is no failed request.
+func TestAMoveShowsNoFailedRequest(t *testing.T) {
+	t.Parallel()
+	tb, b := watch(t)
+	store(t, b, kgo.StringRecord("a"))
+	printed(t, b, "group", "seek", "billing", topic)
+	tb.untilText(t, "#wire", "OffsetCommit")
+	if eval[bool](t, tb, `document.getElementById('wire').textContent.includes('GROUP_ID_NOT_FOUND')`) {
+		t.Error("the requests have the error GROUP_ID_NOT_FOUND")
+	}
+}

@@ -4,6 +4,7 @@ import { partitionName } from './words.js'
 export const newest = 2000 // number of events examined
 const fetches = [1, 78] // Fetch, ShareFetch
 const memberIdRequired = 79 // part of every group join, not a failure
+const shareGroupDescribe = 77, groupIdNotFound = 69 // how tools learn that a group is of another type
 const cutTime = 1000 // milliseconds after which the port of a cut connection may belong to a new one
 
 // exchangesOf returns the exchanges in events, oldest first.
@@ -34,7 +35,10 @@ const requestOf = Symbol('request')
 export const requestKey = e => e[requestOf] ??= `${e.node}/${e.client_port}/${e.correlation}`
 
 // begins reports whether an event warrants an exchange. Successful fetches do not, since consumers fetch constantly.
-const begins = e => e.kind === 'request' ? (!fetches.includes(e.api) || e.code) && e.code !== memberIdRequired : ['append', 'duplicate', 'refused', 'fault'].includes(e.kind)
+const begins = e => e.kind === 'request' ? !isRoutine(e) : ['append', 'duplicate', 'refused', 'fault'].includes(e.kind)
+
+const isRoutine = ({ api, code }) =>
+  fetches.includes(api) && !code || code === memberIdRequired || api === shareGroupDescribe && code === groupIdNotFound
 
 const cutsConnection = e => e.delivered === 'no'
 const connectionOf = e => `${e.node}/${e.client_port}/${e.client}`
