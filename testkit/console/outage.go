@@ -6,7 +6,7 @@ import (
 )
 
 // errNoBroker reports that a query was not sent, because no broker could respond.
-var errNoBroker = errors.New("each broker is down or paused: start or resume one")
+var errNoBroker = errors.New("each broker is down or paused: start or resume one under Logs and faults, or with oncelog cluster")
 
 // brokers returns the result of c.Brokers, or nil without it.
 func (c *Config) brokers() []Node {

@@ -45,7 +45,7 @@ export function effectOf(view, totals) {
       `Broker ${began.node} ${failures[began.state]}.`,
       moved.length > 0 && move(moved, began),
       waiting.length > 0 && `${names(waiting)} ${waiting.length > 1 ? 'wait' : 'waits'} for a new leader.`,
-      stopped.length > 0 && `${names(stopped)} ${stops(stopped, up)}: ${missing(stopped[0], state.nodes)}.`,
+      stopped.length > 0 && `${names(stopped)} ${stops(stopped, up)}: ${missing(stopped, state.nodes)}.`,
       ledNone && `It led no partition${view.topic ? ` of ${view.topic}` : ''}, so nothing moved.`,
       lost.length > 0 && loss(lost, began),
       known && covered && totals.lost === 0 && 'No acknowledged record was lost.',
@@ -82,13 +82,15 @@ function stops(partitions, up) {
 
 const names = partitions => partitions.length === 1 ? partitions[0].name : `${partitions[0].name} and ${plural(partitions.length - 1, 'more partition')}`
 
-function missing(p, nodes) {
+// missing says which replicas of the first partition are away. Those of the others may differ.
+function missing([p, ...others], nodes) {
+  const [it, its] = others.length > 0 ? [p.name, `${p.name}’s`] : ['it', 'its']
   const away = nodes.filter(n => p.replicas.includes(n.id) && n.state !== 'up')
   const how = away.every(n => n.state === 'down') ? 'down' : 'down or cut off'
   if (p.replicas.length === 2 && away.length === 1) {
-    return `it needs both of its replicas, and broker ${away[0].id} is ${how}. Use three replicas to survive a failure`
+    return `${it} needs both of its replicas, and broker ${away[0].id} is ${how}. Use three replicas to survive a failure`
   }
-  return p.replicas.length === 1 ? `its only replica is ${how}` : `${away.length} of its ${p.replicas.length} replicas are ${how}`
+  return p.replicas.length === 1 ? `${its} only replica is ${how}` : `${away.length} of ${its} ${p.replicas.length} replicas are ${how}`
 }
 
 // back returns a sentence that the broker is back and whether it has caught up, or null if it is not back.

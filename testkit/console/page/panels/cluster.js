@@ -48,11 +48,12 @@ export function draw(view, page) {
 function card(view, page, node, shown, partitions) {
   const many = view.state.nodes.length > 1, more = partitions.length - fewRows
   const leads = partitions.filter(p => p.leader === node.id).length
+  const running = view.store.lost ? 'not known' : many && leads ? `leads ${leads}` : 'up'
   const offered = buttons(view, node, page.rules)
   return h('li', { class: `broker ${node.state}${open === node.id ? ' open' : ''}`, 'data-key': node.id, 'data-node': node.id, 'data-state': node.state },
     h('button', { type: 'button', 'data-do': 'broker', 'data-arg': node.id, 'aria-expanded': String(open === node.id) },
       h('span', { class: 'name' }, `broker ${node.id}`), ' ',
-      node.state === 'up' ? h('span', { class: 'soft' }, many && leads ? `leads ${leads}` : 'up') : h('span', { class: 'bad' }, stateOf(view, node))),
+      node.state === 'up' ? h('span', { class: 'soft' }, running) : h('span', { class: 'bad' }, stateOf(view, node))),
     h('div', { class: 'sheet' },
       h('h3', {}, `Broker ${node.id} `, node.state !== 'up' && h('span', { class: 'bad' }, `✕ ${stateOf(view, node)}`)),
       h('p', { class: 'number soft' }, node.address),

@@ -50,7 +50,7 @@ const two = n => String(n).padStart(2, '0')
 async function sessionOf(page, store, now) {
   const run = page.played
   const { kept, cut } = store.save(maxSize)
-  const live = { ...kept.live, saved: now.toISOString(), read_only: true, faults: false, records: false }
+  const live = { ...kept.live, saved: now.toISOString(), read_only: true, faults: false, commands: false, records: false }
   return { saved: stamp(now), cut, store: { ...kept, live }, why: await answersOn(newest(store)), demo: run?.steps.length ? { about: run.demo, steps: stepsOf(run) } : null }
 }
 
