@@ -153,3 +153,19 @@ func TestSavingADemo(t *testing.T) {
 	saved.until(t, patience, "why it ends early", `document.querySelector('[data-failure]').innerText.includes('saved while')`)
 	saved.quiet(t)
 }
+
+// A demo whose topic a reset has deleted does not blame itself.
+func TestAResetDuringADemo(t *testing.T) {
+	t.Parallel()
+	b := dev(t)
+	tb := open(t, browse(t), b.HTTP+"#view=logs", looks[2])
+	tb.offer(t, "one-message", false)
+	tb.hit(t, `[data-do="demo"]`)
+	tb.untilText(t, "#stage", "no records yet")
+	printed(t, b, "reset")
+	tb.until(t, patience, "the failure", `document.querySelector('[data-failure]') ||
+		void [...document.querySelectorAll('.toolbar button')].find(button => button.textContent === 'Next →').click()`)
+	if got := eval[string](t, tb, `document.querySelector('[data-failure]').innerText`); !strings.HasPrefix(got, "A step of the demo") {
+		t.Errorf("the page says %s", got)
+	}
+}

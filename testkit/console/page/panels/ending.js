@@ -53,7 +53,7 @@ export function failure(run) {
   const { what = '', stopped = false } = run.failure ?? {}
   const cause = /deadline exceeded|timed out/.test(what)
     ? 'The brokers did not respond in time, so this run shows nothing. Is this computer busy with something else?'
-    : 'Something went wrong in the demo itself, so this run shows nothing.'
+    : 'A step of the demo has failed, so this run shows nothing.'
   return [
     'The demo did not come to its end',
     h('p', { 'data-failure': true }, stopped ? what : [cause, h('span', { class: 'soft' }, what)]),
