@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -70,7 +71,7 @@ func startStoppable(t *testing.T, args ...string) (broker, func()) {
 		t.Fatalf("the banner of oncelog %s: %v", args[0], err)
 	}
 	stop := sync.OnceFunc(func() {
-		if err := errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Wait()); err != nil {
+		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
 			t.Errorf("oncelog %s ends with %v", args[0], err)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -57,7 +58,7 @@ func newNewcomer(t *testing.T) *newcomer {
 		t.Fatalf("%v (make build)", err)
 	}
 	t.Cleanup(func() {
-		if err := errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Wait()); err != nil {
+		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
 			t.Errorf("oncelog dev ends with %v", err)
 		}
 	})

@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -43,23 +44,32 @@ func Main() {
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
 		defer stop()
 	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	defer stop()
+	ctx, stopTerm := signal.NotifyContext(ctx, syscall.SIGTERM)
+	defer stopTerm()
+	interrupted, stopInterrupt := signal.NotifyContext(ctx, os.Interrupt)
+	defer stopInterrupt()
+	var pressed atomic.Bool // Ctrl-C was the first signal
 	running, cancel := context.WithCancelCause(context.Background())
-	context.AfterFunc(ctx, func() {
+	context.AfterFunc(interrupted, func() {
+		pressed.Store(ctx.Err() == nil)
 		// The signal may also have ended the reader of a pipe, such as tee. SIGPIPE must not cut the cleanup short.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-		cancel(context.Cause(ctx))
+		cancel(context.Cause(interrupted))
 	})
 	go func() {
 		// The first signal starts a clean shutdown. After a short delay, the default action is restored, so that another
 		// signal exits immediately. The delay absorbs a duplicate of the first signal: npx and others forward the signal that
 		// a terminal sends to the whole process group.
-		<-ctx.Done()
+		<-running.Done()
 		time.Sleep(time.Second / 2)
-		stop()
+		stopInterrupt()
+		stopTerm()
 	}()
-	os.Exit(Run(running, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	code := Run(running, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	if pressed.Load() { // a command that runs until a signal, such as a server, reports success
+		code = cli.ExitInterrupted
+	}
+	os.Exit(code)
 }
 
 // Run executes one command line and returns its exit code.
