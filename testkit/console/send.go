@@ -261,6 +261,8 @@ func explain(err error, r *kgo.Record) string {
 		return "no response arrived in time, so the client gave up. The broker may have stored the record all the same"
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.InvalidTxnState), errors.Is(err, kerr.InvalidProducerIDMapping):
 		return fmt.Sprintf("%v The transaction timed out, or a newer producer has taken its place. Send again to start another", err)
+	case r != nil && errors.Is(err, kerr.UnknownTopicID):
+		return fmt.Sprintf("topic %s was deleted after the producer had begun to use it. Send again", r.Topic)
 	case r != nil && strings.HasPrefix(err.Error(), "invalid record partitioning choice"):
 		return fmt.Sprintf("topic %s has no partition %d: choose another, or any", r.Topic, r.Partition)
 	}

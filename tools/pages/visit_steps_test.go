@@ -100,11 +100,11 @@ func (v *visit) send() {
 	v.fill("Idempotent", idempotent)
 	v.fill("Transaction", transaction)
 	v.press("#sending button", "Send", v.clicks())
-	mayBeFenced := v.isFenced && transaction != ""
-	v.isFenced = v.isFenced && !mayBeFenced
+	mayFail := v.isDoomed && transaction != ""
+	v.isDoomed = v.isDoomed && !mayFail
 	v.expect("the record, and a response", func(s visitScreen) bool {
 		if s.Refused {
-			return mayBeFenced && strings.Contains(s.Answer, value) && strings.Contains(s.Answer, "Send again") && !v.hasRecord(value)
+			return mayFail && strings.Contains(s.Answer, value) && strings.Contains(s.Answer, "Send again") && !v.hasRecord(value)
 		}
 		return v.hasRecord(value) && strings.Contains(s.Answer, value)
 	})
@@ -112,7 +112,7 @@ func (v *visit) send() {
 
 func (v *visit) endTransaction() {
 	button := oneOf(v, "Commit", "Commit", "Abort", "Expire", "Bump epoch")
-	v.isFenced = button == "Expire" || button == "Bump epoch"
+	v.isDoomed = button == "Expire" || button == "Bump epoch"
 	v.unfold("#faults button[aria-expanded]", "More faults")
 	v.press("#sending button, #faults button", button, v.clicks())
 	v.expect("the end of the transaction, without an error", func(s visitScreen) bool {
@@ -217,6 +217,7 @@ func (v *visit) deleteOnPage() {
 		v.expect("an empty topic", func(s visitScreen) bool { return s.Dialog == "" && len(v.report.data()) == 0 && v.report.hasTopic() })
 		return
 	}
+	v.isDoomed = v.isDoomed || v.report.hasOpenTransaction()
 	v.press("#topic-head button", "Delete", 1)
 	v.press("dialog button", "Delete the topic", v.clicks())
 	v.expect("no topic", func(s visitScreen) bool { return s.Dialog == "" && !v.report.hasTopic() })
@@ -274,7 +275,10 @@ func (v *visit) restart() {
 
 func (v *visit) reset() { v.run("", "reset", "-b", v.HTTP) }
 
-func (v *visit) deleteByCommand() { v.run("", "topic", "delete", topic, "-b", v.report.bootstrap()) }
+func (v *visit) deleteByCommand() {
+	v.isDoomed = v.isDoomed || v.report.hasOpenTransaction()
+	v.run("", "topic", "delete", topic, "-b", v.report.bootstrap())
+}
 
 func (v *visit) changeRules() {
 	args := oneOf(v, "clear", "add lose-response api=Produce", "add drop api=Produce times=2 topic="+topic,

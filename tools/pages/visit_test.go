@@ -90,7 +90,7 @@ type visit struct {
 	report   *commandReport
 	effect   func(visitScreen) *disagreement // checks the result of the current step
 	sentOnce []string                        // the values of records that were sent without a fault
-	isFenced bool                            // the page's transactional producer is fenced, and has not found that out yet
+	isDoomed bool                            // the page's transactional producer is fenced, or has lost its topic
 }
 
 // A visitScreen is what a tab shows.
