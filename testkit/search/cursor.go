@@ -35,6 +35,16 @@ func (t *topic) hash() topicHash {
 
 // cursor encodes the search's current offset in each partition as the cursor for the next page of results.
 func (r *Run) cursor() string {
+	return r.cursorAt(func(p *partition) int64 {
+		if p.next <= p.start {
+			return 0
+		}
+		return p.next
+	})
+}
+
+// cursorAt encodes an offset of each partition. It omits those that are 0 where it can.
+func (r *Run) cursorAt(offsetOf func(*partition) int64) string {
 	out := []byte{0}
 	if r.omitted {
 		out[0] |= omittedFlag
@@ -50,9 +60,9 @@ func (r *Run) cursor() string {
 	for _, t := range r.topics {
 		var offsets []int64
 		for _, p := range byTopic[t] {
-			if p.next > p.start {
+			if offset := offsetOf(p); offset > 0 {
 				offsets = append(offsets, make([]int64, int(p.number)-len(offsets))...)
-				offsets = append(offsets, p.next)
+				offsets = append(offsets, offset)
 			}
 		}
 		if len(offsets) == 0 {

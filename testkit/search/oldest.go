@@ -34,11 +34,13 @@ func (r *Run) seekAfter(ctx context.Context, at *position) {
 	r.seekOldest(ctx)
 }
 
-// markNewer notes where a listing begins in each partition, if records may follow there.
+// markNewer notes where a listing begins in each partition, if records may follow there. A partition
+// without a record on this page keeps its place, or the next page would begin it anew.
 func (r *Run) markNewer() {
-	hasNewer := func(p *partition) bool { return p.err == nil && max(p.next, p.start) < p.end }
+	begin := func(p *partition) int64 { return max(p.next, p.start) }
+	hasNewer := func(p *partition) bool { return p.err == nil && begin(p) < p.end }
 	if !r.matcher.filters() && slices.ContainsFunc(r.partitions, hasNewer) {
-		r.newer = r.cursor()
+		r.newer = r.cursorAt(begin)
 	}
 }
 

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -78,6 +79,38 @@ func TestNewerPagesReachEachRecord(t *testing.T) {
 				if !slices.Equal(got, all[:newer]) {
 					t.Errorf("%+v: the newer pages have %v, want %v", q, got, all[:newer])
 				}
+			}
+		}
+	})
+}
+
+// A partition that has ended on one page does not return on a later one.
+func TestNewerPagesOfUnevenPartitionsHaveEachRecordOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, nil)
+		w.create("orders", 4)
+		client := w.newClient()
+		var all []string
+		for partition, count := range []int{1, 20, 0, 5} {
+			for i := range count {
+				value := fmt.Sprintf("%d@%02d", partition, i)
+				all = append(all, value)
+				w.must(client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: int32(partition), Value: []byte(value)}).FirstErr())
+			}
+		}
+		for limit := 3; limit <= len(all); limit++ {
+			var got []string
+			for q := (Query{Oldest: true, Limit: limit}); len(got) <= len(all); {
+				records, end := w.page(q)
+				for _, r := range records {
+					got = append(got, r.Value.Text)
+				}
+				if q = (Query{After: end.Newer, Limit: limit}); q.After == "" {
+					break
+				}
+			}
+			if slices.Sort(got); !slices.Equal(got, all) {
+				t.Errorf("limit %d: the pages have %v", limit, got)
 			}
 		}
 	})
