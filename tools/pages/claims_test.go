@@ -239,7 +239,7 @@ var ticks = map[string][]func(w *world) bool{
 		},
 		func(w *world) bool {
 			return len(w.failed()) > 0 && slices.ContainsFunc(w.acts, func(a act) bool {
-				return a.Name == "Kill" && w.nodeState(a.Broker) == "down" && final(w.own("append")).N > a.after
+				return a.Name == "Kill" && w.nodeState(a.Broker) == "down" && !w.isStarting(a.Broker) && final(w.own("append")).N > a.after
 			})
 		},
 		func(w *world) bool { return len(w.failed()) == 0 },

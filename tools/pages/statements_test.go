@@ -150,3 +150,27 @@ func TestThreeCopiesAndAnExpiredTransaction(t *testing.T) {
 	}
 	tb.quiet(t)
 }
+
+// The lesson says that the log continues without a broker only if a snapshot after the send has it
+// down, and not starting.
+func TestOnlyAKilledBrokerMissesARecord(t *testing.T) {
+	t.Parallel()
+	tb := open(t, browse(t), dev(t).HTTP+"#view=logs", looks[2])
+	const script = `(async () => {` + histories + `
+		const [{ factsOf }, { lessons }] = await Promise.all([import('/facts.js'), import('/lessons.js')])
+		const events = [...first, broker(1, 'killed'), ...elect(2, 2, 1), ...write(2, 2, 1)]
+		const answers = [{ topic: 't', after: 5, acks: 'all', sent: { records: [{ offset: 1 }] } }]
+		const ticks = (event, starting) => {
+			const store = new Store(), nodes = [{ id: 1, state: 'down', starting }, { id: 2, state: 'up' }, { id: 3, state: 'up' }]
+			const log = { partition: 0, leader: 2, leader_epoch: 2, start: 0, lso: 1, hw: 1, leo: 1, batches: [batch(0, 1)] }
+			store.snapshot({ event, live: true, nodes, topics: [{ name: 't', partitions: [log] }] })
+			events.forEach((e, i) => store.add({ ...e, n: i + 1, at: '2027-01-01T00:00:00Z' }))
+			const facts = factsOf(new View(store, 't', null), { answers, rules: [], consumers: [], crashes: [] })
+			return lessons.find(l => l.id === 'failures').steps[2].done(facts)
+		}
+		return [ticks(9, false), ticks(9, true), ticks(7, false)]
+	})()`
+	if got, want := await[[]bool](t, tb, script), []bool{true, false, false}; !slices.Equal(got, want) {
+		t.Errorf("the ticks for a broker that is down, starting, and not seen since the send are %v, want %v", got, want)
+	}
+}

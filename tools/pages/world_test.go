@@ -17,8 +17,9 @@ type world struct {
 	state  struct {
 		Event int
 		Nodes []struct {
-			ID    int
-			State string
+			ID       int
+			State    string
+			Starting bool
 		}
 		Topics []struct {
 			Name       string
@@ -258,6 +259,8 @@ func (w *world) nodeState(id int) string {
 	return ""
 }
 
+func (w *world) isStarting(id int) bool { return w.state.Nodes[id-1].Starting }
+
 // failed returns the brokers that are not up.
 func (w *world) failed() (ids []int) {
 	for _, n := range w.state.Nodes {
@@ -310,6 +313,8 @@ func (w *world) unsettled() string {
 		return "the page does not show a rule that waits"
 	case stalls:
 		return ""
+	case slices.ContainsFunc(w.failed(), w.isStarting):
+		return "a broker is starting"
 	case w.Busy > 0:
 		return "a request of the page has no response"
 	case w.Topic == "" || len(w.logsOf(w.Topic)) == 0 && len(w.failed()) == 0:

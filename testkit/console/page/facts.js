@@ -53,7 +53,8 @@ import { partitionName } from './words.js'
  * @property {number} available the number of records that a worker can take
  * @property {Event[]} deliveries
  * @property {number} brokers
- * @property {{ id: number, state: string, button?: string, since?: number }[]} failed since is the number of an event
+ * @property {{ id: number, state: string, button?: string, since?: number, until?: number }[]} failed since and until are the numbers
+ *   of the events between which a killed broker is known not to have run
  * @property {boolean} isLed the first partition has a leader that is up
  * @property {?{ n: number, node: number, wasLeader: boolean }} kill the last one, unless its broker has started again
  */
@@ -160,9 +161,12 @@ function clusterOf(view, own) {
   const kill = unlessEnded(kills.at(-1))
   const told = own.filter(e => kill && precedes(e, kill) && (e.kind === 'leader' && e.leader >= 0 || e.kind === 'append'))
   const newest = told.reduce((a, b) => b.leader_epoch >= a.leader_epoch ? b : a, told[0])
+  // A broker that is starting is still down, but may be copying records. Only a snapshot shows that it is not.
+  const until = node => node.state === 'down' && !node.starting ? view.state.told : undefined
+  const since = node => unlessEnded(kills.findLast(e => e.node === node.id))?.n
   return {
     brokers: view.state.nodes.length, isLed: view.isLed(view.partitions()[0]),
-    failed: failedOf(view.state).map(node => ({ ...node, since: unlessEnded(kills.findLast(e => e.node === node.id))?.n })),
+    failed: failedOf(view.state).map(node => ({ ...node, since: since(node), until: until(node) })),
     kill: kill ? { n: kill.n, node: kill.node, wasLeader: (newest?.kind === 'append' ? newest.node : newest?.leader) === kill.node } : null,
   }
 }

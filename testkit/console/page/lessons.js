@@ -215,7 +215,7 @@ export const lessons = [{
     hint: hints.killLeader,
   }, {
     do: 'Press *Send* again.',
-    done: f => f.failed.some(node => node.state === 'down' && f.sent.some(s => s.n > node.since)),
+    done: f => f.failed.some(node => f.sent.some(s => node.since < s.n && s.n <= node.until)),
     then: () => 'The log continues without the killed broker.',
     hint: hints.missRecord,
   }, {
