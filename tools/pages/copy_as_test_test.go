@@ -87,6 +87,19 @@ func TestCopyAsTestAfterTwoKills(t *testing.T) {
 	tb.copies(t, "two_kills")
 }
 
+// A demo has its own rules, which a copied test lacks.
+func TestCopyAsTestNamesTheFaultsOfADemo(t *testing.T) {
+	t.Parallel()
+	tb, _ := watch(t, "--faults")
+	tb.run(t, "idempotence", true)
+	tb.hit(t, `[data-do="leave"]`)
+	tb.press(t, "Copy as test")
+	tb.untilText(t, "#test", "Close and start over")
+	if text := eval[string](t, tb, `document.querySelector('#test').innerText`); !strings.Contains(text, "not repeat the faults of demos") {
+		t.Errorf("after a demo, the page says %q", text)
+	}
+}
+
 // A pastHit is a hit of a rule. Its times are seconds, and ended is 0 unless it is a lasting fault, which lasts on if ended is -1.
 type pastHit struct {
 	id, line         string
@@ -161,7 +174,7 @@ func TestACopiedRuleDoesWhatItDid(t *testing.T) {
 		{[]pastHit{{"active", "delay api=Fetch times=all for=1s", 1, 2, 0}}, "delay api=Fetch times=all for=1s", ""},
 		{[]pastHit{{"1", "delay api=Fetch times=all for=1s", 1, 2, 0}}, "delay api=Fetch for=1s idle=any", ""},
 		{[]pastHit{{"1", "hold api=Produce times=all", 1, 2, 3}}, "", "cannot press Next"},
-		{[]pastHit{{"1", "clock by=1m0s", 1, 1, 0}}, "1m0s", ""},
+		{[]pastHit{{"1", "clock by=1m0s", 1, 1, 0}}, "1m0s", "move its call into exercise"},
 		{[]pastHit{{"1", "kill api=EndTxn times=1", 1, 5, 8}}, "kill api=EndTxn for=3s", ""},
 		{[]pastHit{{"active", "pause node=1", 60, 60, -1}}, "pause node=1 for=40s", "shorten its for="},
 		{[]pastHit{{"1", "kill node=1", 1, 1, 6}, {"2", "slow-disk node=3 by=200ms", 4, 4, 20}, {"3", "kill node=2", 10, 10, 15}},

@@ -1,7 +1,7 @@
 // @ts-check
 // Turns the faults that have happened into the steps of a test. A test can end only all its faults together, so the steps are rounds:
 // each round has the faults that were in effect at the same time.
-import { makerOf } from './demotopics.js'
+import { demoOf, makerOf } from './demotopics.js'
 
 /**
  * @typedef {object} Hit an element of GET /api/hits
@@ -48,7 +48,7 @@ const waitLimit = 30000 // milliseconds after which a wait of a test fails
  * @param {object} facts
  * @param {Set<string>} facts.active the ids of the rules that exist now
  * @param {{ nodes: unknown[], topics: { name: string, partitions: unknown[] }[] }} facts.state
- * @param {{ kind: string, state?: string }[]} facts.events those of the time that the hits cover
+ * @param {import('./types.js').Event[]} facts.events those of the time that the hits cover
  * @param {number} facts.now
  * @returns {Replay}
  */
@@ -65,7 +65,8 @@ export function replay(hits, { active, state, events, now }) {
       ),
     )
     .filter(fault => fault !== null)
-  if (hasFaultsWithoutRule(happened, events)) notes.add('The test does not repeat what oncelog cluster did to the brokers.')
+  if (hasFaultsWithoutRule(happened, events)) notes.add('The test does not repeat what oncelog cluster or a demo did to the brokers.')
+  if (events.some(isFaultOfDemo)) notes.add('The test does not repeat the faults of demos.')
   const named = new Set(faults.map(fault => fault.keys.get('topic')))
   const topics = state.topics.filter(t => named.has(t.name)).map(t => ({ name: t.name, partitions: t.partitions.length }))
   for (const { name } of topics) notes.add(`If your service does not use the topic ${name}, replace that name.`)
@@ -79,6 +80,9 @@ export function replay(hits, { active, state, events, now }) {
     notes: [...notes],
   }
 }
+
+/** @type {(e: import('./types.js').Event) => boolean} */
+const isFaultOfDemo = e => e.kind === 'fault' && [e.topic, e.txid, e.group].some(demoOf)
 
 /** @type {(hits: Hit[], events: { kind: string, state?: string }[]) => boolean} */
 const hasFaultsWithoutRule = (hits, events) =>
@@ -166,7 +170,10 @@ function roundsOf(faults, notes) {
 
 /** @type {(fault: Fault, start: number, notes: Set<string>) => Step} */
 function stepOf({ act, keys, to, lasts }, start, notes) {
-  if (act === 'clock' && !keys.has('api')) return { clock: keys.get('by') }
+  if (act === 'clock' && !keys.has('api')) {
+    notes.add('The clock expires only what has already begun, so move its call into exercise, to where your service is at work.')
+    return { clock: keys.get('by') }
+  }
   const all = lasts ? new Map([...keys, ['for', duration(to - start, notes)]]) : keys
   return { rule: [act, ...[...all].map(pair => pair.join('='))].join(' ') }
 }
