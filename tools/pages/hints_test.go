@@ -252,7 +252,7 @@ var mistakes = []struct{ lesson, moves, hint string }{
 	{"groups", "*Start a consumer* Partition *0* *Send* Partition *1* *Send* Partition *2* *Send* *Start another consumer*", "no record"},
 	{"failures", "*Send* *Kill* on broker follower *Kill* on broker crown", "The majority is gone"},
 	{"failures", "*Send* *Kill* on broker 1 *Kill* on broker 2 *Kill* on broker 3", "3 of 3 brokers have failed"},
-	{"failures", "*Send* *Isolate* on broker 3 *Kill* on broker 3 *Start again* on broker 3", ""},
+	{"failures", "*Send* *Isolate* on broker follower *Kill* on broker follower *Start again* on broker follower", ""},
 	{"failures", "*Send* *Kill* on broker crown *reload*", "a lesson begins with all brokers"},
 }
 
