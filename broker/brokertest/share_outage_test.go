@@ -45,6 +45,32 @@ func (m *lockHolder) wantDelivery(what string, want int16) {
 	}
 }
 
+// lockedRecord writes a record and lets holder acquire it. other is a second member of its group.
+func (s *scene) lockedRecord() (holder, other *lockHolder) {
+	client := clusterClient(s.T, s.Cluster)
+	setGroup(s.T, client, "jobs", "share.auto.offset.reset", "earliest")
+	s.write("a", 1)
+	s.shareHeartbeat(client, &kmsg.ShareGroupHeartbeatRequest{MemberID: "holder"}, "t")
+	time.Sleep(3 * time.Second)
+	holder, other = &lockHolder{s: s, conn: s.dial(1), id: "holder"}, &lockHolder{s: s, conn: s.dial(1), id: "other"}
+	holder.wantDelivery("before the outage", 1)
+	return holder, other
+}
+
+// Only the time in which the leader serves counts against a lock of 30 s that is never renewed.
+func TestALockExpiresBetweenRepeatedOutages(t *testing.T) {
+	inScene(t, 3, []int32{1, 2}, func(s *scene) {
+		_, other := s.lockedRecord()
+		for n, want := range []int16{0, 0, 2} {
+			s.must(s.Kill(2))
+			time.Sleep(40 * time.Second)
+			s.must(s.Start(s.Context(), 2))
+			time.Sleep(12 * time.Second)
+			other.wantDelivery(fmt.Sprint("12 s after outage ", n+1), want)
+		}
+	})
+}
+
 // A member cannot renew its lock while the leader lacks its majority. The lock begins anew when the leader serves again.
 func TestNoLockExpiresDuringAnOutage(t *testing.T) {
 	const lock = 30 * time.Second
@@ -54,13 +80,7 @@ func TestNoLockExpiresDuringAnOutage(t *testing.T) {
 	}{{20 * time.Second, true}, {40 * time.Second, true}, {40 * time.Second, false}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			inScene(t, 3, []int32{1, 2}, func(s *scene) {
-				client := clusterClient(s.T, s.Cluster)
-				setGroup(s.T, client, "jobs", "share.auto.offset.reset", "earliest")
-				s.write("a", 1)
-				s.shareHeartbeat(client, &kmsg.ShareGroupHeartbeatRequest{MemberID: "holder"}, "t")
-				time.Sleep(3 * time.Second)
-				holder, other := &lockHolder{s: s, conn: s.dial(1), id: "holder"}, &lockHolder{s: s, conn: s.dial(1), id: "other"}
-				holder.wantDelivery("before the outage", 1)
+				holder, other := s.lockedRecord()
 				s.must(s.Kill(2))
 				time.Sleep(c.outage)
 				if c.refused {

@@ -11,18 +11,35 @@ import (
 
 // This file keeps a deadline from passing while the coordinator refuses the request that would meet it.
 
-// restartDeadlinesLocked is called when the coordinator serves again after it has refused requests. Each timeout begins anew, as
-// with a new coordinator, because the members must first find this one again.
-func (s *servedPartition) restartDeadlinesLocked(v *view) {
-	now := v.now()
+// An outage is a time in which the coordinator has refused requests.
+type outage struct {
+	end      time.Time
+	length   time.Duration
+	previous time.Time // the end of the outage before it; zero if there was none
+}
+
+// timeLeft returns how much of a timeout remains after o, given its deadline before. It begins anew,
+// as with a new coordinator, because the members must first find this one again. If it has not been
+// renewed since the previous outage, it only pauses, so that repeated outages keep no dead member.
+func (o outage) timeLeft(deadline time.Time, timeout time.Duration) time.Duration {
+	if deadline.IsZero() || deadline.Add(-timeout).After(o.previous) {
+		return timeout
+	}
+	return min(timeout, deadline.Add(o.length).Sub(o.end))
+}
+
+// restartDeadlinesLocked is called when the coordinator serves again after it has refused requests.
+func (s *servedPartition) restartDeadlinesLocked(v *view, length time.Duration) {
+	o := outage{end: v.now(), length: length, previous: v.resumed}
+	v.resumed = o.end
 	for _, g := range v.groups {
-		transition{group: g, config: &s.c.config, now: now}.restartDeadlines()
-		s.setTimerLocked(v, g, now)
+		transition{group: g, config: &s.c.config, now: o.end}.restartDeadlines(o)
+		s.setTimerLocked(v, g, o.end)
 	}
 	for _, g := range v.consumers {
 		settings := s.c.config.settings(g.ID, g.Share)
 		for _, m := range g.Members() {
-			g.restartDeadlines(m, settings, now)
+			g.restartDeadlines(m, settings, o)
 		}
 		v.wake(g)
 	}
@@ -30,36 +47,41 @@ func (s *servedPartition) restartDeadlinesLocked(v *view) {
 
 // restartDeadlines restarts the timeouts of the sessions, the pending member ids and the rebalance. The initial rebalance delay
 // stays, because it waits for no particular member.
-func (t transition) restartDeadlines() {
+func (t transition) restartDeadlines(o outage) {
 	for _, m := range t.members {
 		m.doubted = time.Time{} // a refused client may have closed its connection
+		timeout := m.sessionTimeout
 		if m.isNew {
-			t.setSessionDeadline(m, t.config.NewMemberJoinTimeout)
-		} else {
-			t.renewSession(m)
+			timeout = t.config.NewMemberJoinTimeout
 		}
+		t.setSessionDeadline(m, o.timeLeft(m.deadline, timeout))
 	}
 	for id, pending := range t.pendingJoin {
-		t.awaitPendingID(id, pending.timeout)
+		pending.deadline = t.now.Add(o.timeLeft(pending.deadline, pending.timeout))
+		t.pendingJoin[id] = pending
+		t.wakeBy(pending.deadline)
 	}
 	if !t.rebalance.deadline.IsZero() && !t.rebalance.initial {
-		t.setRebalanceTimer(t.rebalanceTimeout())
+		t.setRebalanceTimer(o.timeLeft(t.rebalance.deadline, t.rebalanceTimeout()))
 	}
 	if !t.syncDeadline.IsZero() {
-		t.syncDeadline = t.now.Add(t.rebalanceTimeout())
+		t.syncDeadline = t.now.Add(o.timeLeft(t.syncDeadline, t.rebalanceTimeout()))
 		t.wakeBy(t.syncDeadline)
 	}
 }
 
 // restartDeadlines restarts the session of m, and its rebalance timeout if that is running.
-func (g *consumerGroup) restartDeadlines(m *consumer.Member, settings consumer.Config, now time.Time) {
-	g.renewSession(m, settings, now)
+func (g *consumerGroup) restartDeadlines(m *consumer.Member, settings consumer.Config, o outage) {
+	restart := func(deadline *time.Time, timeout time.Duration) {
+		*deadline = o.end.Add(o.timeLeft(*deadline, timeout))
+		g.wakeBy(*deadline)
+	}
 	d := g.deadlinesOf(m.ID)
 	d.doubted = time.Time{}
+	restart(&d.session, sessionTimeout(m, settings))
 	for _, deadline := range []*time.Time{&d.revoke, &d.join, &d.sync} {
 		if !deadline.IsZero() {
-			*deadline = now.Add(millis(m.RebalanceTimeout))
-			g.wakeBy(*deadline)
+			restart(deadline, millis(m.RebalanceTimeout))
 		}
 	}
 }
@@ -75,7 +97,7 @@ func (s *servedPartition) excuseMember(ctx context.Context, group, memberID stri
 	}
 	_ = s.shard.ViewUnfenced(ctx, func(v *view) { // if it fails, all deadlines restart when a coordinator serves again
 		if g := v.consumers[group]; g != nil && g.Member(memberID) != nil {
-			g.restartDeadlines(g.Member(memberID), s.c.config.settings(group, g.Share), v.now())
+			g.restartDeadlines(g.Member(memberID), s.c.config.settings(group, g.Share), outage{end: v.now()})
 			v.wake(g)
 		}
 	})

@@ -154,6 +154,35 @@ func TestNoDeadlinePassesDuringAnOutage(t *testing.T) {
 	}
 }
 
+// Outages that follow each other within a timeout do not keep a silent client forever. Only the time
+// in which the coordinator serves counts against it.
+func TestDeadlinesPassBetweenRepeatedOutages(t *testing.T) {
+	for name, begin := range timedSteps {
+		t.Run(name, func(t *testing.T) {
+			shareGroups(t, func(w *world, _ *heldStates) {
+				step := begin(w)
+				wantRefusal := func(refused bool) {
+					if _, err := w.fetch("g", 0, false); (err == kerr.NotCoordinator) != refused {
+						w.t.Fatalf("OffsetFetch gets %v, want a refusal: %t", err, refused)
+					}
+				}
+				for n := 1; n <= 3; n++ {
+					w.p.Fence(true)
+					time.Sleep(2 * step.timeout)
+					wantRefusal(true)
+					w.p.Fence(false)
+					wantRefusal(false)
+					time.Sleep(step.timeout * 2 / 5)
+					wantRefusal(false)
+					if got, want := step.passed(), n == 3; got != want {
+						w.t.Fatalf("after outage %d, the deadline has passed: %t, want %t", n, got, want)
+					}
+				}
+			})
+		})
+	}
+}
+
 // A coordinator that can read but not write refuses only the requests that change a group.
 func TestNoDeadlinePassesWhileTheChangeOfAMemberIsRefused(t *testing.T) {
 	for name, begin := range map[string]func(w *world) timedStep{

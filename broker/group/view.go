@@ -28,6 +28,7 @@ type view struct {
 	replaced     *group        // the classic group that a group of the new protocol has replaced in the batch being applied
 	unknown      int           // records of a kind this version does not know
 	ahead        time.Duration // offset of the clock used for deadlines and stored timestamps
+	resumed      time.Time     // the end of the last outage; zero if there was none
 }
 
 func newView(logger *slog.Logger) *view {

@@ -160,6 +160,9 @@ func (f *Fetch) demand(view *log.View) delivery.Demand {
 func (p *Partition) plan(f *Fetch, d *delivery.Demand, start int64) (delivery.Plan, int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.refused {
+		p.served = time.Now()
+	}
 	if p.state == nil {
 		return delivery.Plan{}, 0, p.failure
 	}

@@ -39,6 +39,8 @@ type Partition struct {
 	alarm   *time.Timer         // expires locks
 	due     time.Time           // when alarm fires; zero if it is not set
 	refused bool                // the leader has lacked its majority, so the locks begin anew when it serves again
+	served  time.Time           // when it was last seen to serve
+	renewed time.Time           // the end of the locks that began anew after the last outage
 
 	recordBytes, batchBytes int64 // estimated sizes of a record and a batch, from the last read
 }
@@ -304,7 +306,7 @@ func (p *Partition) expire() {
 			return nil, nil
 		}
 		if p.refused && leads {
-			p.state.RenewAll(time.Now().Add(s.LockDuration))
+			p.renewLocked(s.LockDuration)
 		}
 		p.refused = false
 		changes := p.state.Expire(time.Now(), s.limits())
@@ -312,6 +314,20 @@ func (p *Partition) expire() {
 			p.setAlarmLocked(next)
 		}
 		return changes, nil
+	})
+}
+
+// renewLocked lets the locks begin anew after an outage. One that its member has not renewed since
+// the previous outage only pauses, so that repeated outages keep no record locked forever.
+func (p *Partition) renewLocked(duration time.Duration) {
+	now := time.Now()
+	previous, outage := p.renewed, now.Sub(p.served)
+	p.served, p.renewed = now, now.Add(duration)
+	p.state.MoveLocks(func(until time.Time) time.Time {
+		if until.After(previous) {
+			return p.renewed
+		}
+		return until.Add(outage)
 	})
 }
 

@@ -18,6 +18,7 @@ type term[V View] struct {
 	over   chan struct{} // closed when the term has ended
 
 	refused atomic.Bool // Options.OnResume is due when the shard serves again
+	served  time.Time   // when the shard was last seen to serve; the view lock guards it
 
 	mu      sync.Mutex     // held to close over
 	updates sync.WaitGroup // counts updates from decide to the end of the append; Add is called with mu held, and only before over is closed
@@ -111,9 +112,11 @@ func (s *Shard[V]) followRefusal() (refuses bool) {
 // resumeLocked calls Options.OnResume if t has refused a call since the last time. The caller must hold the view lock, and have
 // seen that the shard serves.
 func (s *Shard[V]) resumeLocked(t *term[V]) {
+	now := time.Now()
 	if t.refused.Swap(false) {
-		s.opts.OnResume(t.replay.view)
+		s.opts.OnResume(t.replay.view, now.Sub(t.served))
 	}
+	t.served = now
 }
 
 // pause sleeps for WakeInterval, or until run is woken or the shard closes. It keeps a busy partition from waking run
@@ -201,7 +204,7 @@ func (s *Shard[V]) startTerm(last *term[V], epoch int32) *term[V] {
 		s.wakeRun()
 		return last
 	}
-	t := &term[V]{epoch: epoch, replay: r, keys: keys{held: map[string]*key{}}, over: make(chan struct{})}
+	t := &term[V]{epoch: epoch, replay: r, keys: keys{held: map[string]*key{}}, over: make(chan struct{}), served: time.Now()}
 	r.mu.Lock()
 	if s.opts.OnLoad != nil {
 		s.opts.OnLoad(r.view, epoch)

@@ -88,8 +88,8 @@ type Options[V View] struct {
 	OnUnload func(view V, epoch int32)
 	// OnResume is called under the view lock when the shard serves again, in the same leadership, after it has refused a call
 	// because it lacked its majority or could not read its log. That happens within WakeInterval, and before View next calls its
-	// function. It must not block.
-	OnResume func(view V)
+	// function. outage is the time since the shard was last seen to serve. It must not block.
+	OnResume func(view V, outage time.Duration)
 	// Persist is called after batches were applied, without the view lock; Apply does not run concurrently. next is the
 	// offset after the last applied batch.
 	Persist func(view V, next int64) error

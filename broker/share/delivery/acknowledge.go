@@ -199,11 +199,11 @@ func (p *Partition) NextExpiry() (at time.Time, ok bool) {
 	return at, ok
 }
 
-// RenewAll makes each lock last at least until the given time.
-func (p *Partition) RenewAll(until time.Time) {
+// MoveLocks replaces the expiry of each lock with the result of move.
+func (p *Partition) MoveLocks(move func(until time.Time) time.Time) {
 	for i := range p.runs {
-		if r := &p.runs[i]; r.state == Acquired && r.until.Before(until) {
-			r.until = until
+		if r := &p.runs[i]; r.state == Acquired {
+			r.until = move(r.until)
 		}
 	}
 }

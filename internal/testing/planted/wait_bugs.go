@@ -31,6 +31,7 @@ var waitBugs = []Bug{
 		Name: "session-outlives-outage", Does: "after an outage, each request renews all sessions", Simulated: true,
 		Edits: []Edit{
 			{File: "replication/shard/run.go", Is: `	if t.refused.Swap(false) {`, Becomes: `	if t.refused.Swap(BUG && t.refused.Load()) {`},
+			{File: "replication/shard/run.go", Is: `	t.served = now`, Becomes: `	if !BUG { t.served = now }`},
 		},
 	},
 }
