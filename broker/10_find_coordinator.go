@@ -150,11 +150,27 @@ func (b *Broker) servingLeaders(ctx context.Context, t *topic, wanted map[int32]
 		}
 		for {
 			awaitChange := watchLeader(t, i)
-			if node, err := b.servingLeader(ctx, t, i, wanted[i]); err == nil || waiting.Err() != nil || !awaitChange(waiting) {
+			node, err := b.servingLeader(ctx, t, i, wanted[i])
+			if err == nil || waiting.Err() != nil || !b.expectsNewLeader(t, i) || !awaitChange(waiting) {
 				return foundCoordinator{node, err}, true
 			}
 		}
 	})
+}
+
+// expectsNewLeader reports whether partition i of t may soon have another leader. Otherwise a wait
+// would only delay the later requests on the client's connection.
+func (b *Broker) expectsNewLeader(t *topic, i int32) bool {
+	if t.isUsable(int(i)) && t.partitions[i].Leadership().Leader < 0 {
+		return true // the broker may have just started, and not hear the others yet
+	}
+	replicas, heard := t.Partitions[i].Replicas, 0
+	for _, node := range replicas {
+		if b.node.Hears(node) {
+			heard++
+		}
+	}
+	return len(replicas) > 1 && heard > len(replicas)/2
 }
 
 // remoteLeaderPoll is the pause between two queries for the leader of a partition that has no usable replica here.

@@ -2,6 +2,7 @@ package brokertest_test
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -43,6 +44,23 @@ func TestFindCoordinatorWaitsOnceForAllPartitions(t *testing.T) {
 		for _, node := range []int32{1, 2} {
 			if missing, took := s.findGroups(node); missing == 0 || missing == 300 || took > 500*time.Millisecond {
 				s.Errorf("broker %d finds no coordinator for %d groups after %v, want some but not all within 500ms", node, missing, took)
+			}
+		}
+	})
+}
+
+// A connection serves one request at a time, so a wait for a leader that cannot come would delay
+// the client's other requests. The coordinator only asks its voters, which takes 200 ms.
+func TestFindCoordinatorAwaitsNoLeaderWithoutAMajority(t *testing.T) {
+	inSceneWith(t, offsetsTopicWith(1, 2), 3, []int32{1}, func(s *scene) { // one broker has no replica
+		leader, err := ofGroups.find(s, 1)
+		s.must(err)
+		follower := slices.DeleteFunc(s.replicasOf(ofGroups), func(node int32) bool { return node == leader })[0]
+		s.must(s.Kill(follower))
+		time.Sleep(5 * time.Second)
+		for _, node := range slices.DeleteFunc([]int32{1, 2, 3}, func(node int32) bool { return node == follower }) {
+			if missing, took := s.findGroups(node); missing != 300 || took > 250*time.Millisecond {
+				s.Errorf("broker %d finds no coordinator for %d groups after %v, want 300 within 250ms", node, missing, took)
 			}
 		}
 	})
