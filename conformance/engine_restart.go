@@ -266,6 +266,9 @@ func (r *Restarter) topicsAt(ctx context.Context, addr string) ([]kmsg.MetadataR
 	if err != nil {
 		return nil, err
 	}
+	if resp.ErrorCode != codeNone || len(resp.Brokers) == 0 {
+		return nil, fmt.Errorf("%s has no metadata yet", addr)
+	}
 	return resp.Topics, nil
 }
 

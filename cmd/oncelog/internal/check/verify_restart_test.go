@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
@@ -136,6 +137,14 @@ func TestTopicThatMayStillExistIsNotLost(t *testing.T) {
 	oneIsDown := func(broker int, since time.Duration) plantedBug {
 		return hidesTopic("written").and(plantedBug{request: func(kmsg.Request) bool { return broker == 2 && since > 30*time.Second }})
 	}
+	lacksMetadata := func(edit func(*kmsg.MetadataResponse)) func(int, time.Duration) plantedBug {
+		return func(_ int, since time.Duration) plantedBug {
+			if since < 30*time.Second {
+				return hidesTopic("written")
+			}
+			return hidesTopic("written").and(responseBug(edit))
+		}
+	}
 	for name, scene := range map[string]restartScene{
 		"it is there":       {brokers: 1},
 		"it has no records": {brokers: 1, after: lacking("unused", forever)},
@@ -144,6 +153,10 @@ func TestTopicThatMayStillExistIsNotLost(t *testing.T) {
 		})},
 		"one broker has it":      {brokers: 3, after: lacking("written", func(broker int, _ time.Duration) bool { return broker != 2 })},
 		"one broker has stopped": {brokers: 3, after: oneIsDown},
+		"Metadata has an error": {brokers: 1, after: lacksMetadata(func(resp *kmsg.MetadataResponse) {
+			resp.ErrorCode = kerr.RebootstrapRequired.Code
+		})},
+		"Metadata is empty": {brokers: 1, after: lacksMetadata(func(resp *kmsg.MetadataResponse) { resp.Brokers = nil })},
 	} {
 		t.Run(name, func(t *testing.T) {
 			scene.restart = crashing()
