@@ -246,7 +246,7 @@ func (t *T) describeGroup(version int16, group string) kmsg.DescribeGroupsRespon
 func isEmptyOrRemoved(state string) bool { return state == "Empty" || state == "Dead" }
 
 // listed sends ListGroups to each broker, filtered by the group types if any are given, and returns the state of group,
-// or "" if no broker lists it.
+// "listed" if the response has no state, or "" if no broker lists it.
 func (t *T) listed(group string, types ...string) string {
 	for _, node := range t.cluster.nodes() {
 		req := newest(t, kmsg.NewPtrListGroupsRequest(), -1)
@@ -255,7 +255,7 @@ func (t *T) listed(group string, types ...string) string {
 		t.mustCode("ListGroups", resp.ErrorCode, codeNone)
 		for _, g := range resp.Groups {
 			if g.Group == group {
-				return g.GroupState
+				return cmp.Or(g.GroupState, "listed") // v4 added the state
 			}
 		}
 	}

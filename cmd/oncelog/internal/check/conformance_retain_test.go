@@ -144,3 +144,11 @@ func TestGroupThatOutlivesItsDeletionFails(t *testing.T) {
 		wantText(t, text, check)
 	}
 }
+
+// ListGroups has no states before v4.
+func TestDeletedGroupThatIsListedWithoutAStateFails(t *testing.T) {
+	var deleted string
+	lists := requestBug(func(req *kmsg.DeleteGroupsRequest) { deleted = req.Groups[0] }).
+		and(responseBug(func(resp *kmsg.ListGroupsResponse) { resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: deleted}} }))
+	wantText(t, disruptedRun{always: lists}.want(t, conformance.Fail, "group/delete/5"), "ListGroups")
+}
