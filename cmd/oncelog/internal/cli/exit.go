@@ -53,6 +53,20 @@ func Failed(code int, format string, args ...any) error {
 	return &exitError{code, fmt.Errorf(format, args...)}
 }
 
+// An unsavedError is a failure to save data while a command ends.
+type unsavedError struct{ error }
+
+func (e unsavedError) Unwrap() error { return e.error }
+
+// NotSaved marks err, which may be nil, as a failure to save data while a command ends. An interrupt
+// does not cause such an error, so Report prints it even after one.
+func NotSaved(err error) error {
+	if err == nil {
+		return nil
+	}
+	return unsavedError{err}
+}
+
 // A requestError is the error of a request to the brokers of -b, without advice of its own.
 type requestError struct{ error }
 
@@ -65,13 +79,17 @@ func RequestFailed(format string, args ...any) error {
 }
 
 // Report prints err, if any, on standard error with advice on connection problems, and returns the exit code for it. It
-// prints nothing for an interrupt.
+// prints nothing for an interrupt, apart from an error of NotSaved.
 func (a *App) Report(ctx context.Context, err error) int {
 	if err == nil {
 		return ExitOK
 	}
 	code := ExitCode(ctx, err)
 	if code == ExitInterrupted {
+		if unsaved, ok := errors.AsType[unsavedError](err); ok {
+			fmt.Fprintf(a.Err, "oncelog: %s\n", phrase.PrintableLines(unsaved.Error()))
+			return ExitFailed
+		}
 		return code
 	}
 	text, hint := a.explainAccess(err)

@@ -84,7 +84,7 @@ func runBrokers(
 	err = errors.Join(withFileLimit(err), s.close())
 	closing, cancel := context.WithTimeout(context.Background(), CloseTimeout)
 	defer cancel()
-	return errors.Join(err, r.Close(closing))
+	return errors.Join(err, cli.NotSaved(r.Close(closing)))
 }
 
 // open starts the brokers, then the HTTP servers.
