@@ -26,6 +26,7 @@ var ErrLogsNotRead = errors.New("the logs could not be read")
 // readers run to the end of the logs, and the final log is added to the history.
 func (l *Load) Finish(ctx context.Context) error {
 	l.recorder.Add(Event{Kind: Complete}) // so Judge reports each observation below that fails
+	defer l.killAfterInterrupt(ctx)()
 	client, err := l.client()
 	if err != nil {
 		return err

@@ -183,7 +183,7 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
 		return err // the run did not start
 	}
 	if ctx.Err() != nil && f.history != "" {
-		err = errors.Join(err, writeFile(f.history, history.Write))
+		err = errors.Join(err, cli.NotSaved(writeFile(f.history, history.Write)))
 	}
 	if ctx.Err() != nil {
 		return errors.Join(ctx.Err(), err) // an interrupted run has no verdict
@@ -285,6 +285,9 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, level int
 		err = load.Finish(ctx)
 	}
 	if !f.keep {
+		if ctx.Err() != nil {
+			logf("deleting the topics and groups %s-...; press Ctrl-C again to leave them", f.name())
+		}
 		err = errors.Join(err, load.Remove(context.WithoutCancel(ctx)))
 	}
 	return rounds, err
