@@ -18,8 +18,6 @@ import (
 	"iter"
 	"slices"
 	"time"
-
-	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // A Kind is the type of an event.
@@ -220,34 +218,4 @@ func (h History) Write(w io.Writer) error {
 		}
 	}
 	return out.Flush()
-}
-
-// maxEvent bounds a line of a history, in bytes.
-const maxEvent = 64 << 20
-
-// ReadHistory reads a history with one line of JSON for each event, as Write or another program wrote it. An unknown
-// kind or field is an error, because the checks would silently ignore its information.
-func ReadHistory(r io.Reader) (History, error) {
-	var h History
-	lines := textfile.NewScanner(r, maxEvent)
-	for lines.Scan() {
-		if lines.Blank() {
-			continue
-		}
-		var e Event
-		if err := textfile.DecodeObject(lines.Bytes(), &e); err != nil {
-			return nil, lines.Errorf("%w", err)
-		}
-		switch {
-		case e.Kind == "":
-			return nil, lines.Errorf("the event has no kind")
-		case !slices.Contains(kinds, e.Kind):
-			return nil, lines.Errorf("kind %q is not known", e.Kind)
-		}
-		h = append(h, e)
-	}
-	if err := lines.Err(); err != nil {
-		return nil, err
-	}
-	return h, nil
 }

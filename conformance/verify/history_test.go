@@ -2,6 +2,7 @@ package verify
 
 import (
 	"bytes"
+	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -111,5 +112,19 @@ func TestWrongEventsAreNamedByTheirLines(t *testing.T) {
 	}
 	if _, err := ReadHistory(strings.NewReader("{\x00\"\x00")); err == nil || !strings.Contains(err.Error(), "line 1: not UTF-8") {
 		t.Errorf("UTF-16: %v", err)
+	}
+}
+
+func TestAHistoryIsReadOnlyIfItFitsInMemory(t *testing.T) {
+	const line = `{"kind":"round"}`
+	text, needed := strings.Repeat(line+"\n", 3), 3*memoryFor([]byte(line))
+	if h, err := ReadHistoryWithin(strings.NewReader(text), needed); err != nil || len(h) != 3 {
+		t.Errorf("with enough memory: %d events and %v", len(h), err)
+	}
+	if h, err := ReadHistoryWithin(strings.NewReader(text), needed-1); !errors.Is(err, ErrTooLarge) || h != nil {
+		t.Errorf("with a byte less: %d events and %v", len(h), err)
+	}
+	if _, err := ReadHistoryWithin(strings.NewReader("a,b\n"+text), needed); err == nil || !strings.HasPrefix(err.Error(), "line 1: ") {
+		t.Errorf("a large file that is no history: %v", err)
 	}
 }

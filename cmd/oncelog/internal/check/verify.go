@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/internal/manual"
+	"github.com/oncelog/oncelog/internal/memory"
 )
 
 // VerifyCommand returns the command "oncelog verify".
@@ -35,16 +37,15 @@ write one, too. The manual has the format: ` + manual.URL + `reference/verify.md
 
 Exit codes: 0: no guarantee was broken. 1: one was. 2: the file is not a history. 4: not
 proven, because the history has no round event or misses the minimums of its run, because a
-check was given up, or because its restarts failed.`,
+check was given up, because its restarts failed, or because it does not fit in memory.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			file, err := os.Open(args[0])
-			if err != nil {
-				return cli.Usage("history: %w", err)
+			usable := memory.Free(os.DirFS("/")) / 5 * 4 // the rest is for gaps in the heap
+			if os.Getenv("GOMEMLIMIT") == "" {
+				defer debug.SetMemoryLimit(debug.SetMemoryLimit(usable))
 			}
-			defer file.Close()
-			history, err := verify.ReadHistory(file)
+			history, err := readHistory(args[0], usable)
 			if err != nil {
-				return cli.Usage("%s: %w", args[0], err)
+				return err
 			}
 			if view != "" {
 				if err := writeView(view, history, progress(a)); err != nil {
@@ -56,6 +57,23 @@ check was given up, or because its restarts failed.`,
 	}
 	cmd.Flags().StringVar(&view, "view", "", "also draw one committed offset, as an HTML page in this file")
 	return cmd
+}
+
+// readHistory reads the named history, if it can be judged with the given bytes of memory.
+func readHistory(name string, usable int64) (verify.History, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, cli.Usage("history: %w", err)
+	}
+	defer file.Close()
+	history, err := verify.ReadHistoryWithin(file, usable)
+	switch {
+	case errors.Is(err, verify.ErrTooLarge):
+		return nil, cli.Failed(cli.ExitIncomplete, "%s: %w; check it with more memory, or record a shorter run", name, err)
+	case err != nil:
+		return nil, cli.Usage("%s: %w", name, err)
+	}
+	return history, nil
 }
 
 // A VerdictReport is the JSON form of a verdict. Durations are in milliseconds.

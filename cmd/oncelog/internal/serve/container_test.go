@@ -58,21 +58,3 @@ func TestHostsAreNoContainers(t *testing.T) {
 		}
 	}
 }
-
-func TestMemoryLimitOfAContainer(t *testing.T) {
-	const v1, v2 = "sys/fs/cgroup/memory/memory.limit_in_bytes", "sys/fs/cgroup/memory.max"
-	for name, c := range map[string]struct {
-		file, text string
-		want       int64
-	}{
-		"version 1":                 {v1, "67108864\n", 64 << 20},
-		"version 1 without limit":   {v1, "9223372036854771712\n", 0},
-		"version 2":                 {v2, "67108864\n", 64 << 20},
-		"version 2 without limit":   {v2, "max\n", 0},
-		"no container, or no Linux": {"etc/hosts", "", 0},
-	} {
-		if got := memoryLimit(fstest.MapFS{c.file: {Data: []byte(c.text)}}); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
-		}
-	}
-}

@@ -1,11 +1,9 @@
 package serve
 
 import (
-	"io/fs"
 	"os"
 	"runtime/debug"
 	"strconv"
-	"strings"
 
 	"github.com/oncelog/oncelog/internal/memory"
 )
@@ -13,21 +11,8 @@ import (
 // sharersFlag tells a broker of dev --processes how many processes share the container's memory.
 const sharersFlag = "memory-sharers"
 
-// memoryLimit returns the container's memory limit in bytes, or 0 if there is none. It reads the file of cgroup version
-// 2 or version 1.
-func memoryLimit(root fs.FS) int64 {
-	for _, name := range []string{"sys/fs/cgroup/memory.max", "sys/fs/cgroup/memory/memory.limit_in_bytes"} {
-		text, _ := fs.ReadFile(root, name)
-		limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-		if err == nil && limit < 1<<60 { // for no limit, version 1 has its largest number and version 2 a word
-			return limit
-		}
-	}
-	return 0
-}
-
 // containerMemory returns the memory limit of this process's container. Tests replace it.
-var containerMemory = func() int64 { return memoryLimit(os.DirFS("/")) }
+var containerMemory = func() int64 { return memory.ContainerLimit(os.DirFS("/")) }
 
 // obeyMemoryLimit sets the budgets of this process, so that it stays below its container's memory limit, at which Linux
 // would kill it. The arguments are those of memory.For. If GOMEMLIMIT is set, Go's memory limit stays as it is.
