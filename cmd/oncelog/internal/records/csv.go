@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,15 +17,15 @@ import (
 
 // ReadCSVRecords reads CSV with a header line and returns one record per row. The key is the first column, and the
 // value is the row as a JSON object. A later column without a name is omitted if it has no values either, as when each
-// line ends with a separator.
-func ReadCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
+// line ends with a separator. It stops after limit records.
+func ReadCSVRecords(in io.Reader, limit int) (records []*kgo.Record, err error) {
 	rows, names, err := openCSV(in)
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
 	header, _ := rows.FieldPos(0)
 	mayBeTitle := strings.Join(names[1:], "") == ""
-	for {
+	for size := 0; len(records) < limit; {
 		row, err := rows.Read()
 		if errors.Is(err, io.EOF) {
 			return records, nil
@@ -51,9 +50,18 @@ func ReadCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
 		if err := object.Encode(value); err != nil {
 			return nil, err
 		}
+		if size += text.Len(); size > maxCSVValues {
+			err := fmt.Errorf("as JSON, the rows up to here have more than %d MB; use fewer rows or columns", maxCSVValues>>20)
+			return nil, &textfile.LineError{Line: line, Err: err}
+		}
 		records = append(records, &kgo.Record{Key: []byte(row[0]), Value: bytes.TrimSuffix(text.Bytes(), []byte("\n"))})
 	}
+	return records, nil
 }
+
+// maxCSVValues bounds the values of all records, in bytes. Each repeats the names of the columns, so
+// they can be far larger than the file.
+const maxCSVValues = 256 << 20
 
 // csvObject returns the values of row by the names of their columns. header and line are the line numbers of names and row.
 func csvObject(names, row []string, header, line int) (map[string]string, error) {
@@ -98,11 +106,13 @@ func openCSV(in io.Reader) (rows *csv.Reader, names []string, err error) {
 		return nil, nil, err
 	}
 	line, _ := rows.FieldPos(0)
+	seen := map[string]bool{}
 	for i := range names {
 		names[i] = strings.TrimSpace(names[i])
-		if names[0] == "" || names[i] != "" && slices.Contains(names[:i], names[i]) {
+		if names[0] == "" || names[i] != "" && seen[names[i]] {
 			return nil, nil, errCSVName(line, i)
 		}
+		seen[names[i]] = true
 	}
 	return rows, names, nil
 }
