@@ -39,7 +39,10 @@ func (s *sender) transaction(ctx context.Context, due time.Duration, size int, c
 		}
 		s.send(ctx, due, flags)
 	}
-	if err := s.flush(ctx); err != nil {
+	flushing, stop := context.WithTimeout(ctx, s.r.Timeout) // the client retries a batch that it has sent forever
+	defer stop()
+	if err := s.flush(flushing); err != nil {
+		s.r.stopping.Store(true)
 		return err
 	}
 	requested := m.now()
