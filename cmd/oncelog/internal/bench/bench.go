@@ -133,6 +133,7 @@ func (r *run) finish(ctx context.Context, err error) {
 	r.report.Interrupted = ctx.Err() != nil
 	c := &r.report.Check
 	if err != nil {
+		c.undecided = len(c.Problems) == 0
 		c.problemf("the run was not finished: %v", err)
 	}
 	if c.Problems == nil {

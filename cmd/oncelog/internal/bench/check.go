@@ -17,6 +17,19 @@ type Check struct {
 	Damaged    int64    `json:"damaged"`
 	Aborted    int64    `json:"aborted_visible"` // records of aborted transactions that were read
 	Problems   []string `json:"problems"`        // descriptions; empty if the data is correct
+
+	undecided bool // the run was not finished, and found no wrong data until then
+}
+
+// summary returns the verdict on the data in one or two words.
+func (c *Check) summary() string {
+	switch {
+	case c.OK:
+		return "ok"
+	case c.undecided:
+		return "not checked"
+	}
+	return "WRONG"
 }
 
 // problemf adds a formatted problem to the check. Only the first ten are kept.

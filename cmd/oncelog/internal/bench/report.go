@@ -129,7 +129,7 @@ func (r Report) WriteTable(out io.Writer) error {
 func (r Report) verdict() string {
 	c := r.Check
 	var b strings.Builder
-	fmt.Fprintf(&b, "data %s: %d written", map[bool]string{true: "ok", false: "WRONG"}[c.OK], c.Written)
+	fmt.Fprintf(&b, "data %s: %d written", c.summary(), c.Written)
 	if c.Stored >= 0 {
 		fmt.Fprintf(&b, ", %d stored", c.Stored)
 	}

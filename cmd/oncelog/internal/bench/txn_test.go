@@ -35,7 +35,7 @@ func TestATransactionWithoutResponsesEndsTheRun(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	_, err := Run(ctx, Options{
+	report, err := Run(ctx, Options{
 		Kind: Txn, Settings: small(Txn), Brokers: []string{addr}, Client: "test", Timeout: 3 * time.Second,
 		Dial: func(_ context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 			return kgo.NewClient(append(opts, kgo.SeedBrokers(addr), kgo.Dialer(dial))...)
@@ -43,5 +43,8 @@ func TestATransactionWithoutResponsesEndsTheRun(t *testing.T) {
 	})
 	if ctx.Err() != nil || err == nil || !strings.Contains(err.Error(), "wait for the responses") {
 		t.Errorf("got %v, with the test's deadline passed: %t; want an error after the timeout of the run", err, ctx.Err() != nil)
+	}
+	if verdict := report.verdict(); report.Check.OK || !strings.HasPrefix(verdict, "data not checked:") {
+		t.Errorf("an unfinished run has ok=%t and the verdict %q", report.Check.OK, verdict)
 	}
 }
