@@ -21,6 +21,7 @@ func TestCSVThatGrowsInMemoryIsRefused(t *testing.T) {
 	for name, c := range map[string]struct{ header, row, refusal string }{
 		"short rows":   {"id,v", strings.Repeat("\na,b", 10_000_000), "more than the 10000 records"},
 		"long names":   {"id," + strings.Repeat("n", 500_000), strings.Repeat("\na,b", 10_000), "more than 256 MB"},
+		"only commas":  {"id,v\n", strings.Repeat(",", 60_000_000), "line 2: the line has more than 1048576 separators"},
 		"many columns": {columns.String() + "c000000", "\na", "column 500001 needs a name of its own"},
 	} {
 		t.Run(name, func(t *testing.T) {

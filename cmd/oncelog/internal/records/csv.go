@@ -15,11 +15,17 @@ import (
 	"github.com/oncelog/oncelog/internal/textfile"
 )
 
+// maxCSVSeparators bounds the separators in one line. The parser needs about 40 bytes for each.
+const maxCSVSeparators = 1 << 20
+
 // ReadCSVRecords reads CSV with a header line and returns one record per row. The key is the first column, and the
 // value is the row as a JSON object. A later column without a name is omitted if it has no values either, as when each
 // line ends with a separator. It stops after limit records.
-func ReadCSVRecords(in io.Reader, limit int) (records []*kgo.Record, err error) {
-	rows, names, err := openCSV(in)
+func ReadCSVRecords(text []byte, limit int) (records []*kgo.Record, err error) {
+	if err := checkCSVWidth(text); err != nil {
+		return nil, err
+	}
+	rows, names, err := openCSV(bytes.NewReader(text))
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
@@ -44,19 +50,33 @@ func ReadCSVRecords(in io.Reader, limit int) (records []*kgo.Record, err error) 
 		if err != nil {
 			return nil, err
 		}
-		var text bytes.Buffer
-		object := json.NewEncoder(&text)
+		var encoded bytes.Buffer
+		object := json.NewEncoder(&encoded)
 		object.SetEscapeHTML(false) // otherwise & would be stored as \u0026
 		if err := object.Encode(value); err != nil {
 			return nil, err
 		}
-		if size += text.Len(); size > maxCSVValues {
+		if size += encoded.Len(); size > maxCSVValues {
 			err := fmt.Errorf("as JSON, the rows up to here have more than %d MB; use fewer rows or columns", maxCSVValues>>20)
 			return nil, &textfile.LineError{Line: line, Err: err}
 		}
-		records = append(records, &kgo.Record{Key: []byte(row[0]), Value: bytes.TrimSuffix(text.Bytes(), []byte("\n"))})
+		records = append(records, &kgo.Record{Key: []byte(row[0]), Value: bytes.TrimSuffix(encoded.Bytes(), []byte("\n"))})
 	}
 	return records, nil
+}
+
+// checkCSVWidth returns an error for the first line that has more than maxCSVSeparators.
+func checkCSVWidth(text []byte) error {
+	number := 0
+	for line := range bytes.Lines(text) {
+		number++
+		for _, separator := range []byte(",;\t") {
+			if len(line) > maxCSVSeparators && bytes.Count(line, []byte{separator}) > maxCSVSeparators {
+				return &textfile.LineError{Line: number, Err: fmt.Errorf("the line has more than %d separators", maxCSVSeparators)}
+			}
+		}
+	}
+	return nil
 }
 
 // maxCSVValues bounds the values of all records, in bytes. Each repeats the names of the columns, so

@@ -106,7 +106,7 @@ func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	input, err := records.ReadCSVRecords(bytes.NewReader(text), try.MaxInput+1)
+	input, err := records.ReadCSVRecords(text, try.MaxInput+1)
 	if err != nil || column == "" {
 		return input, err
 	}
