@@ -49,7 +49,7 @@ once js "prettier $prettier, eslint $eslint, globals $globals, typescript $types
   cd ../..
   cp tools/pages/eslint.config.mjs "$cache/js/console.config.mjs" # beside the packages that it imports
   "$cache/js/node_modules/.bin/eslint" --config "$cache/js/console.config.mjs" testkit/console/page cmd/oncelog/playground/site \
-    tools/pages/layout.js tools/pages/screen.js tools/pages/headless.mjs
+    tools/pages/{layout,screen,visit}.js tools/pages/headless.mjs
   "$cache/js/node_modules/.bin/tsc" --project tools/pages
   grep -rlx '// @ts-check' testkit/console/page |
     xargs "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --arrow-parens avoid --check
