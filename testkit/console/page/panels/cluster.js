@@ -61,7 +61,7 @@ function card(view, page, node, shown, partitions) {
       h('ul', { class: 'held' }, shown.map(p => replica(p, node, many))),
       more > 0 && h('button', { type: 'button', class: 'plain', 'data-do': 'allReplicas', 'aria-expanded': String(all) }, all ? 'Show fewer partitions' : `and ${plural(more, 'more partition')}`),
       node.starting && many && h('p', { class: 'soft' }, 'It serves once a majority of the brokers runs.'),
-      offered.length > 0 && h('div', { class: 'breaks' }, offered)))
+      offered.length > 0 && h('div', { class: 'breaks', 'data-key': 'breaks' }, offered)))
 }
 
 // stateOf returns the state of a broker that is not up. It says “killed” only if an event shows that.
