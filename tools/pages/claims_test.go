@@ -235,7 +235,7 @@ var ticks = map[string][]func(w *world) bool{
 		func(w *world) bool { return len(w.attempts()) > 0 && w.log(0).HW > 0 },
 		func(w *world) bool {
 			kill := w.lastKill()
-			return kill.Broker == kill.leader && w.nodeState(kill.Broker) == "down" && w.says(2, "Broker %d ", w.log(0).Leader)
+			return kill.Broker == kill.leader && w.wasReplaced(kill) && w.says(2, "Broker %d ", w.log(0).Leader)
 		},
 		func(w *world) bool {
 			return len(w.failed()) > 0 && slices.ContainsFunc(w.acts, func(a act) bool {

@@ -301,6 +301,17 @@ func (w *world) lastKill() act {
 	return final(selected(w.acts, func(a act) bool { return a.Name == "Kill" }))
 }
 
+// wasReplaced reports whether another broker became the leader after a kill, before the killed broker had started again.
+// Ticks are judged only when no broker is starting, so the killed one can be back by then.
+func (w *world) wasReplaced(kill act) bool {
+	first := slices.IndexFunc(w.events, func(e brokerEvent) bool {
+		isBack := e.Kind == "broker" && e.State == "started" && e.Node == kill.Broker
+		isElected := e.Kind == "leader" && e.Topic == w.Topic && e.Leader > 0 && e.Leader != kill.Broker
+		return e.N > kill.after && (isBack || isElected)
+	})
+	return first >= 0 && w.events[first].Kind == "leader"
+}
+
 // unsettled returns what the broker or a client still has to do after the learner's last action, or "".
 func (w *world) unsettled() string {
 	stalls := !w.hasMajority() || slices.ContainsFunc(w.failed(), func(id int) bool { return w.nodeState(id) != "down" })
