@@ -184,10 +184,12 @@ func TestRecordsThatOnlyTheOldLeaderHad(t *testing.T) {
 	}
 	tb.on(t, leader, "Reconnect")
 	tb.until(t, patience, "the end", fmt.Sprintf(`document.querySelector('.effect').innerText.endsWith('Broker %d is back and has caught up.')`, leader))
-	stored := eval[int](t, tb, `Number(document.querySelector('[data-count="stored"]').dataset.value)`)
-	if lost == 0 || acked-lost != stored {
-		t.Errorf("%d acknowledged, %d of them lost, %d stored: %s", acked, lost, stored, eval[string](t, tb, `document.querySelector('.effect').innerText`))
+	if lost == 0 {
+		t.Error("the page reports a loss of 0 records")
 	}
+	// The count comes from a snapshot, which can be older than the last write.
+	tb.until(t, patience, fmt.Sprintf("%d acknowledged records without the %d lost ones", acked, lost),
+		fmt.Sprintf(`document.querySelector('[data-count="stored"][data-value="%d"]')`, acked-lost))
 	tb.untilText(t, `#index [data-arg=orders]`, fmt.Sprintf("%d lost", lost))
 	tb.keep(t, filepath.Join(pictures(t), "cluster-lost.png"))
 	tb.quiet(t)

@@ -32,8 +32,10 @@ func TestALessonSendsOneRecordAtATime(t *testing.T) {
 
 	eval[any](t, l.tab, `window.early = true`)
 	for _, end := range []string{`held.pop()()`, `expire()`} {
+		eval[any](t, l.tab, `window.expire = null, 0`) // the page sets it again when this send has its result
 		ended := l.beginSend()
-		l.until(t, patience, "the result without events", `held.length === 1 && !document.querySelector('.answers .soft') && !(`+canSend+`)`)
+		l.until(t, patience, "the result without events",
+			`held.length === 1 && window.expire && !document.querySelector('.answers .soft') && !(`+canSend+`)`)
 		if eval[bool](t, l.tab, ended) {
 			t.Error("the wait for a send has ended before its events")
 		}
