@@ -47,6 +47,18 @@ export async function follow(store, rulesChanged) {
     again = false
   }
 
+  // catchUp runs after a return to the logs. Only the events show whether a reset or a deletion was missed: a snapshot can be older.
+  async function catchUp() {
+    await refresh()
+    try {
+      const missed = store.live.live ? await ask('GET', `api/events?follow=false&kind=broker&after=${store.last}`) : []
+      if (!showsRecords()) store.expect(missed.at(-1)?.n ?? 0)
+    } catch (error) {
+      store.connected(false, error.message)
+      later(restAfter)
+    }
+  }
+
   function later(wait) {
     if (!timer) timer = setTimeout(() => { timer = 0; refresh() }, wait)
   }
@@ -89,7 +101,7 @@ export async function follow(store, rulesChanged) {
   while (!store.loaded && await rest())
   addEventListener('hashchange', () => {
     if (showsRecords()) store.leave()
-    else if (!store.fresh) refresh()
+    else if (!store.fresh || store.catchingUp()) catchUp()
   })
   document.addEventListener('visibilitychange', listenIfSeen)
   addEventListener('hashchange', listenIfSeen)

@@ -105,7 +105,6 @@ export class Store {
     this.#snapshots.push(taken)
     if (this.#snapshots.length > maxSnapshots) this.#snapshots.splice(1, 1)
     this.#ahead = (Date.parse(state.at) || Date.now()) - Date.now()
-    if (this.#missed && (!this.fresh || restarted)) this.#missed.event = restarted ? 0 : state.event
     this.loaded = this.fresh = true
     this.state = this.at === null ? state : this.#before(this.at) // this adds the records of batches that were new when the user went back
     this.changed()
@@ -209,8 +208,14 @@ export class Store {
     this.#missed.event = Infinity
   }
 
-  // catchingUp returns a promise that resolves when the store has all that it missed since leave, or the server fails. If it misses
-  // nothing, it returns undefined.
+  // expect names the last event that the store must get before it has caught up.
+  expect(event) {
+    if (this.#missed) this.#missed.event = event
+    this.#noteProgress()
+  }
+
+  // catchingUp returns a promise that resolves when the store has the event of expect, or the server fails. If it has missed nothing
+  // since leave, it returns undefined.
   catchingUp() { return this.#missed?.promise }
 
   #noteProgress() {
