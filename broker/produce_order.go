@@ -33,7 +33,7 @@ import (
 // twice, or abort their transaction. The other two respond with OUT_OF_ORDER_SEQUENCE_NUMBER, as Kafka does, except that
 // unverifiedBatches gives a batch of TV2 the error of the earlier one.
 //
-// So without a transaction, the invariant holds for an unknown producer only within a connection. docs/concepts/promises.md lists
+// So without a transaction, the invariant holds for an unknown producer only within a connection. docs/concepts/guarantees.md lists
 // the cases that remain, under "A batch that overtakes a failed one".
 
 // A behindError is the error of a batch that was rejected only because an earlier one has failed. It has that one's code and cause.

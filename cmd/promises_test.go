@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	promisesPage     = "docs/concepts/promises.md"
+	promisesPage     = "docs/concepts/guarantees.md"
 	rulesPage        = "docs/internals/guarantee-tests.md"
 	promiseTestsFile = "cmd/testdata/guarantee-tests.txt"
 )

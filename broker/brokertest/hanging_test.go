@@ -28,7 +28,7 @@ func TestTransactionAfterAPowerFailureOfASingleBroker(t *testing.T) {
 			admin := losePowerInATransaction(s)
 			time.Sleep(time.Hour)
 			if stable := lastStableOffset(s, admin); stable != 0 {
-				s.Fatalf("the last stable offset is %d; docs/concepts/promises.md says that the transaction hangs", stable)
+				s.Fatalf("the last stable offset is %d; docs/concepts/guarantees.md says that the transaction hangs", stable)
 			}
 			partition := kadm.TopicsSet{"t": {0: {}}}
 			producers, err := admin.DescribeProducers(s.Context(), partition)

@@ -39,7 +39,7 @@ type crash struct {
 }
 
 // TestKilledUnderLoad repeatedly kills a broker under idempotent and transactional load, and checks all responses that
-// clients got against the data that remains (docs/concepts/promises.md: 1, 2, 3, 5, 6, 8, 9, 10, 14, 15, 16, 17, 19).
+// clients got against the data that remains (docs/concepts/guarantees.md: 1, 2, 3, 5, 6, 8, 9, 10, 14, 15, 16, 17, 19).
 func TestKilledUnderLoad(t *testing.T) {
 	long(t)
 	seed := *crashSeed

@@ -22,7 +22,7 @@ var (
 
 // TestKilledOnAFullDisk fills the disks of brokers, kills them and restarts them, in different orders and with each
 // fsync policy. Once space is freed, they must recover without another restart: a producer's records are acknowledged,
-// and all records acknowledged earlier can be read (promise 26 in docs/concepts/promises.md).
+// and all records acknowledged earlier can be read (promise 26 in docs/concepts/guarantees.md).
 func TestKilledOnAFullDisk(t *testing.T) {
 	long(t)
 	for _, brokers := range []int{1, 3} {

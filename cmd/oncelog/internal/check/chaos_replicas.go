@@ -24,7 +24,7 @@ type replicaReport struct {
 }
 
 // CompareReplicas compares the replicas of every partition in the data directories of the stopped brokers below dir,
-// and returns the totals and the differences (promise 23 in docs/concepts/promises.md).
+// and returns the totals and the differences (promise 23 in docs/concepts/guarantees.md).
 func CompareReplicas(ctx context.Context, dir string) (r replicaReport, err error) {
 	dirs, err := brokerDirs(dir)
 	if err != nil {
