@@ -121,7 +121,7 @@ func describedRoutes(t *testing.T) (routes []string) {
 }
 
 // No route of the HTTP API takes the broker past 300 MB with 16 concurrent callers. One topic holds 1 GB in a few
-// compressed megabytes.
+// compressed megabytes. Each route gets an oversized body and its largest counts.
 func TestRoutesHaveBoundedMemory(t *testing.T) {
 	long(t)
 	if raceDetector() {

@@ -1,5 +1,5 @@
 // Compare sends the same generated requests to Apache Kafka and to oncelog, and fails unless their results differ exactly as
-// known.txt says. tools/kafka/compare.sh starts Kafka and runs it, and docs/internals/testing.md lists what it leaves out.
+// known.txt says. tools/kafka/compare.sh starts Kafka and runs it.
 //
 //   - requests_*.go have the templates, each of which creates some state and returns a request that is valid in it.
 //   - edges.go finds the fields of a request by reflection, and has their edge values. settings.go has those of settings.
@@ -13,6 +13,12 @@
 // The tool compares the error codes and the offsets of the responses. It then reads back the topic with its settings and offsets,
 // the group, the transaction, the ACLs, the quotas or the user. A missing response is a difference, even if both brokers give none.
 // A closed connection counts as a refusal if the broker still responds on a new one.
+//
+// It does not cover two wrong fields in one request, most fields in the other versions, compressed
+// batches, the order of results, error messages, logins, refused permissions, automatic creation of
+// topics, or several brokers. It leaves out the requests that change brokers, replicas or features,
+// and WriteTxnMarkers and DescribeQuorum, which only operators send. It also leaves out the few
+// values that make Kafka's controller resign, keep Kafka busy for minutes, or have varying results.
 package main
 
 import (
