@@ -72,6 +72,7 @@ if test -n "$KAFKAS" && pending "Apache Kafka 4.3.1, with a login" kafka-login; 
 fi
 if pending kfake kfake; then
   kfake=$("$here/kfake.sh" "$scratch/kfake")
+  go version -m "$kfake" | awk '$2 ~ /kfake$/ { print $3 }' >"$out/kfake.version"
   judge "127.0.0.1:$PORT" --parallel 1 --timeout 1m --restart "kill -9 \$(cat '$scratch/pid')" \
     --start "'$kfake' 127.0.0.1:$PORT '$scratch/kfake-data' & echo \$! >'$scratch/pid'"
 fi
@@ -80,6 +81,7 @@ if pending "librdkafka's mock cluster" librdkafka-mock; then
   "$here/interop/install" python
   judge "127.0.0.1:$PORT" --parallel 1 --timeout 10s --start "exec '$CACHE/python/bin/python' '$here/interop/python/mock_cluster.py' 127.0.0.1:$PORT 2>/dev/null"
 fi
+kfake_version=$(cat "$out/kfake.version")
 "$oncelog" conformance matrix "${columns[@]}" >"$scratch/tables.md"
 go run -C "$here" ./matrix "$scratch/cases.tsv" <"$scratch/tables.md" >"$scratch/totals.md"
 cp "$scratch/cases.tsv" "$root/docs/results/conformance-matrix.tsv"
@@ -98,8 +100,8 @@ $(cat "$scratch/totals.md")
 
 ## Method
 
-\`make matrix\` writes this page and the TSV file. It tests each broker with \`--destructive\`, and runs four cases concurrently. Clusters of three brokers have three racks and the rack-aware replica selector.
-kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop. A case may take five minutes, but only one minute on kfake, and 10 s on the mock cluster.
+\`make matrix\` writes this page and the TSV file. It tests one target after the other with \`--destructive\`, and runs four cases concurrently. Clusters of three brokers have three racks and the rack-aware replica selector.
+kfake ($kfake_version) and librdkafka's mock cluster get one case at a time, because some cases make them stop. A case may take five minutes, but only one minute on kfake, and 10 s on the mock cluster.
 The mock cluster supports only a few requests, and accepts any sequence number.
-For \`crash\`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed.
+For \`crash\`, all brokers of a target get SIGKILL. kfake has a data directory. The mock cluster and the targets with a login are not crashed, so their rows count fewer cases.
 PAGE
