@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// No file or directory in a broker's data directory grants permissions to group or others. See docs/internals/format/folder.md.
+// No file or directory in a broker's data directory grants permissions to group or others. See docs/internals/format/data-directory.md.
 func TestFolderIsTheOwners(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no permission bits")

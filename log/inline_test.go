@@ -12,7 +12,7 @@ import (
 // The payload of a non-batch entry is stored inline in its Raft index record if it has at most 28 bytes, and otherwise
 // in a separate file. Both forms survive a restart, clean or not, and work after a truncation.
 func TestWhereAPayloadLies(t *testing.T) {
-	const inlineLimit = 28 // of docs/internals/format/raft-sidecar.md
+	const inlineLimit = 28 // of docs/internals/format/partition-files.md
 	for _, size := range []int{0, 1, 16, 17, inlineLimit, inlineLimit + 1, 400} {
 		fs := newDisk()
 		l := mustOpen(t, fs, Config{})

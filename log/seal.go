@@ -9,7 +9,7 @@ import (
 
 // A seal describes the contents and the index files of a finished segment, under one checksum. Kafka's index files have
 // no checksums, and a missing transaction index would mean that nothing was aborted. Open trusts the seal of a flushed
-// segment; a segment without a valid seal is rebuilt from its rows. See docs/internals/format/seal.md.
+// segment; a segment without a valid seal is rebuilt from its rows. See docs/internals/format/partition-files.md.
 type seal struct {
 	size         int64 // bytes of batches
 	rows         int64 // 0 in the clean prefix

@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// The sidecar of a segment (.raft) holds one fixed-size row per Raft index, in order; see docs/internals/format/raft-sidecar.md.
+// The sidecar of a segment (.raft) holds one fixed-size row per Raft index, in order; see docs/internals/format/partition-files.md.
 // Rows exist only for the Raft part. In the clean prefix, time lookups, aborted transactions and leader epochs come
 // from its own index files and the epoch checkpoint.
 

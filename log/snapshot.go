@@ -12,7 +12,7 @@ import (
 
 // A producer snapshot is the producer state at one offset, in the file <offset>.snapshot. It begins exactly like
 // Kafka's version 1, which holds only the newest batch of each producer, so that Kafka's tools can read it. The state
-// that Kafka omits follows in a trailer under the same checksum. See docs/internals/format/snapshot.md. Source:
+// that Kafka omits follows in a trailer under the same checksum. See docs/internals/format/partition-files.md. Source:
 // org.apache.kafka.storage.internals.log.ProducerStateManager.
 const (
 	snapshotVersion  = 1

@@ -11,7 +11,7 @@ import (
 
 // The log stores a group's members in a short form, so that they fit in a row and founding a partition creates no
 // payload file. Raft's own encoding, which a log may also contain and which is sent between nodes, names every field of
-// every member. docs/internals/format/raft-sidecar.md describes the layout.
+// every member. docs/internals/format/partition-files.md describes the layout.
 
 // shortMembers is the first byte of the short form; Raft's begins with 0x81.
 const shortMembers = 1

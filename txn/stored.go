@@ -15,7 +15,7 @@ const (
 )
 
 // Tags of the stored format. The first three are those of Kafka 4.3.1, whose reader skips the others.
-// docs/internals/format/transaction-state.md shows the byte layout.
+// docs/internals/format/internal-topics.md shows the byte layout.
 const (
 	tagPrevProducerID = 0 // int64
 	tagNextProducerID = 1 // int64

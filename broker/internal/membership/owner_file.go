@@ -24,7 +24,7 @@ const (
 var ErrNewerFormat = errors.New("broker: directory written by a newer version of oncelog")
 
 // A format is the content of the format file, which identifies the owner of a data directory. The file is described in
-// docs/internals/format/folder.md.
+// docs/internals/format/data-directory.md.
 type format struct {
 	Version   int    `json:"version"`
 	NodeID    int32  `json:"node.id"`

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Constants of the stored format, which is that of Kafka 4.3.1. docs/internals/format/share-group-state.md shows the byte layout.
+// Constants of the stored format, which is that of Kafka 4.3.1. docs/internals/format/internal-topics.md shows the byte layout.
 const (
 	snapshotKey  = 0 // the whole state, or a tombstone
 	updateKey    = 1 // a change to the preceding state

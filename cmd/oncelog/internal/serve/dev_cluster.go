@@ -169,7 +169,7 @@ func readCluster(dir string) (storedCluster, error) {
 	return stored, nil
 }
 
-// peersOf returns the addresses of the brokers that the data directory dir lists (docs/internals/format/folder.md).
+// peersOf returns the addresses of the brokers that the data directory dir lists (docs/internals/format/data-directory.md).
 func peersOf(dir string) (map[int]string, error) {
 	text, err := os.ReadFile(filepath.Join(dir, "oncelog.json"))
 	if err != nil {
