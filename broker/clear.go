@@ -23,7 +23,7 @@ const clearTime = 30 * time.Second
 // Each partition is deleted up to its last committed record, also in a compacted topic. The markers and the aborted
 // records after it stay, so the offset of a group that has read everything is still in range. An open transaction stays
 // whole, with all that follows it. Internal topics, _schemas and the changelogs of a running Kafka Streams application
-// are not cleared.
+// are not cleared. The deletion survives a crash, and the start offset of a share group follows it.
 //
 // Clear returns a note for each group whose connected members had not committed the deleted records, and for each open
 // transaction. It waits at most 30 s for partitions without a leader.

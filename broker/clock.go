@@ -40,6 +40,12 @@ func (b *Broker) warnOfMovedClock() {
 // passed. Live members of groups do not expire. Records that clients write afterwards count as new. Reset sets the
 // clock back.
 //
+// If several transactions time out, all count as aborted at the latest of their timeouts. An abort
+// marker can reach a replica just before the move does; that replica then forgets the producer
+// early, by at most the transaction's timeout. If the move removes a group's last member, the
+// retention of its offsets counts from the end of that member's session, and the next move or the
+// next regular check deletes them.
+//
 // Errors: ErrClosed; INVALID_REQUEST if d is too long; NOT_CONTROLLER if no majority of the brokers is running.
 func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 	select {

@@ -16,7 +16,7 @@ var (
 	// filledIn matches the parts of a quoted message that the program fills in: gaps, numbers with their nouns, and names.
 	filledIn = regexp.MustCompile(`(KAFKA_)?\.\.\.|\d+( members| (committed )?records)?|billing|orders|Metadata|@oncelog/\S+`)
 	// commandSpan matches a code span that is a command or a flag.
-	commandSpan = regexp.MustCompile(`^(-|make |docker |oncelog (why|dev|group|txn)\b)`)
+	commandSpan = regexp.MustCompile(`^(-|make |docker |oncelog (why|dev|group|monitor|txn)\b)`)
 )
 
 // TestTroubleshootingQuotesPresentMessages checks that a search of the page finds the messages that oncelog prints today.

@@ -280,6 +280,10 @@ func (p *Proxy) resend(dial dialFunc, r protocol.Request, frame []byte, node int
 // injectError carries out an Error rule: it queues an error response instead of forwarding the request or, with
 // at=response, forwards it so that the broker's response gets the error. If answered is false, meaning that no response
 // is expected, it has the connection closed.
+//
+// NOT_LEADER_OR_FOLLOWER names no new leader, so the client requests metadata. A response without a
+// field for the code passes unchanged. For Metadata, a code that is not one of a topic or its
+// partitions (see rejectTopics) gives a response without brokers, which most clients ignore.
 func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
 	places, _ := s.p.requestedParts(request)

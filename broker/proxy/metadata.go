@@ -172,6 +172,8 @@ func (l *lookup) topics() []kmsg.MetadataResponseTopic {
 func (l *lookup) omits(code int16) bool { return l.listsAll && decision.IsTopicError(code) }
 
 // failTopic returns the result of Kafka for the topic t with an error code. byID reports whether the client has given its id.
+// Unlike on Kafka, a partition that loses its leader keeps its in-sync replicas, and lists no
+// offline replica.
 func failTopic(t kmsg.MetadataResponseTopic, code int16, byID bool) kmsg.MetadataResponseTopic {
 	if decision.IsTopicError(code) || len(t.Partitions) == 0 {
 		failed := kmsg.NewMetadataResponseTopic()

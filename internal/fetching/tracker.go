@@ -11,6 +11,7 @@ import (
 const (
 	// HoldTime is how long after a reset a former member receives no records, unless it has joined again. By default, clients
 	// notice a reset with their next heartbeat, after 3 or 5 s.
+	// A consumer with assign() that has the client id of such a member waits as well.
 	HoldTime = 8 * time.Second
 	// HeldPoll is the longest wait of a fetch with a held partition. Only the next fetch can release it, and KafkaJS sends no
 	// heartbeat in the meantime.

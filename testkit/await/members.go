@@ -37,6 +37,8 @@ const (
 //
 // If a member has not fetched 5 s after the assignment, Members succeeds and passes the member's name to Note. Only oncelog
 // reports fetches: with another broker, Members succeeds once the partitions are assigned, and calls Note as well.
+// It needs only the permission to describe the group. To see which members fetch, the broker ends
+// their long polls early.
 func (c *Cluster) Members(ctx context.Context, group string, members int) error {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()

@@ -14,6 +14,11 @@ const dropTime = 400 * time.Millisecond
 // when their requests in progress have ended, or after dropTime.
 //
 // A reset calls it first. A request that waits behind a fetch would otherwise be handled afterwards, and could create a topic again.
+//
+// It can miss a closed connection. On Linux, it does so only if the client has left more unread
+// bytes than the socket's buffer holds. Elsewhere, and on an in-memory network, the server notices
+// the close only while a request waits, as a fetch does. A request that a fault rule holds does not
+// count.
 func (s *Server) DropClosed(ctx context.Context) {
 	var dropped []*conn
 	s.each(func(c *conn) {
