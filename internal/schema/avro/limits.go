@@ -1,6 +1,6 @@
 package avro
 
-// The limits of a schema. docs/reference/registry.md lists all limits in this file.
+// The limits of a schema. docs/reference/registry.md lists those that ordinary data can reach.
 const (
 	maxValues       = 200_000   // JSON values of a schema and its references
 	maxFields       = 1_000_000 // of a record, with those of the records that it always contains
