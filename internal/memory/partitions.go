@@ -6,7 +6,8 @@ import (
 )
 
 // The usable memory for each replica that is in use. It is more than one takes, so that the warning comes before the process stalls.
-// docs/results/performance.md has the measurement.
+// In 64 MB, stalls begin at about 1,500 partitions with one replica on disk, and at 350 on tmpfs, if
+// each has its own topic, a group and five small records.
 const (
 	partitionCost = 48 << 10  // with its topic, producers and groups, and the kernel's memory for its files
 	raftCost      = 48 << 10  // in addition, if it has other members

@@ -23,7 +23,6 @@ type conditions struct {
 func describeMachine(ctx context.Context, dir string) (conditions, error) {
 	memory, memoryErr := procBytes("/proc/meminfo", "MemTotal")
 	fileSystem, fileSystemErr := output(ctx, nil, "findmnt", "--noheadings", "--first-only", "--output", "FSTYPE", "--target", dir)
-	commit, commitErr := output(ctx, nil, "git", "describe", "--always", "--dirty")
 	java, javaErr := output(ctx, nil, "java", "--version")
 	java, _, _ = strings.Cut(java, "\n")
 	processor, err := procField("/proc/cpuinfo", "model name")
@@ -32,9 +31,9 @@ func describeMachine(ctx context.Context, dir string) (conditions, error) {
 	}
 	return conditions{
 		machine: fmt.Sprintf("%d cores (%s), %.0f GiB of memory and the file system %s", runtime.NumCPU(), processor, memory/(1<<30), fileSystem),
-		versions: fmt.Sprintf("on %s with oncelog %s, kfake %s, %s and %s",
-			time.Now().Format(time.DateOnly), commit, kfakeVersion, runtime.Version(), java),
-	}, errors.Join(memoryErr, fileSystemErr, commitErr, javaErr)
+		versions: fmt.Sprintf("on %s with kfake %s, %s and %s",
+			time.Now().Format(time.DateOnly), kfakeVersion, runtime.Version(), java),
+	}, errors.Join(memoryErr, fileSystemErr, javaErr)
 }
 
 // procField returns the value of the first line "name: value" of a file.

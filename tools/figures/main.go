@@ -1,6 +1,9 @@
 // Figures measures oncelog beside Apache Kafka and kfake, and writes the tables of
 // docs/results/performance.md, which also describes the method. If any measurement fails, it changes nothing.
 //
+// The run checks each record for memory and commits, and only the offsets and the number of records for produce and
+// consume. CPU time is counted in steps of 10 ms.
+//
 // Run it with make figures. It needs Linux, Java and Maven.
 package main
 

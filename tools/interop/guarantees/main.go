@@ -1,5 +1,5 @@
 // Command guarantees checks which client library keeps which guarantee, and writes the tables of docs/results/clients.md and
-// works-with.md. Run it in the directory tools.
+// works-with.md. README.md has the method. Run it in the directory tools.
 //
 // A cell is one library (libraries.go) in one situation (situations.go), most of which have a fault as a parameter (faults.go).
 // Each attempt of a cell has its own topics (cluster.go), proxy and programs (program.go).

@@ -124,7 +124,7 @@ func (a *archive) defaults() string {
 
 // pages returns the new text of each page by its path.
 func (a *archive) pages() (map[string]string, error) {
-	all := map[string]string{"guarantees": a.summary(), "defaults": a.defaults(), "codes": codes(), lateRequest: a.details(lateRequest)}
+	all := map[string]string{"guarantees": a.summary(), "defaults": a.defaults(), lateRequest: a.details(lateRequest)}
 	for _, column := range columns {
 		all[column.guarantee] = a.details(column.guarantee)
 	}
@@ -135,6 +135,7 @@ func (a *archive) pages() (map[string]string, error) {
 	}
 	for page, tables := range map[string]map[string]string{
 		"docs/results/clients.md": all, "docs/results/works-with.md": {"clients": worksWith},
+		"tools/interop/guarantees/README.md": {"codes": codes()},
 	} {
 		path := filepath.Join(a.root, page)
 		old, err := os.ReadFile(path)
