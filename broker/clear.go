@@ -81,6 +81,9 @@ func (b *Broker) retryClearStep(ctx context.Context, step func() error) (err err
 }
 
 // A clearPlan holds what a clear will delete, and the state of the clients before that.
+//
+// Planning comes first, so that a missing leader fails the clear before anything is deleted, and a
+// consumer cannot reset its offset before the clear has seen that it is behind.
 type clearPlan struct {
 	began        time.Time // when the leaders were asked for the ranges
 	ranges       map[namedPartition]clearRange

@@ -170,6 +170,9 @@ func (b *Broker) acknowledgedOffsets(ctx context.Context, group string) (offsets
 }
 
 // notes returns the notes about the groups that are behind, and about the open transactions.
+//
+// A clear does not wait for such a group, because the consumer of a retry topic can be paused for
+// minutes, and a test may leave a group behind on purpose.
 func (p *clearPlan) notes() []string {
 	ranges := slices.SortedFunc(maps.Values(p.ranges), func(x, y clearRange) int { return x.compare(y.namedPartition) })
 	behind, open := map[string][]namedPartition{}, map[string][]namedPartition{}

@@ -19,6 +19,9 @@ const clearDisconnectTime = 250 * time.Millisecond
 
 // planClearAfterDisconnects is like planClear. If the plan keeps the state of an application, it waits and plans again, because
 // that application may have been closed just before the clear.
+//
+// A broker notices a disconnect late during a request. Dropping closed connections, as a reset
+// does, would discard their requests.
 func (b *Broker) planClearAfterDisconnects(ctx context.Context) (*clearPlan, error) {
 	plan, err := b.planClear(ctx)
 	if err != nil || !plan.keepsState {

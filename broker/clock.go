@@ -60,6 +60,7 @@ func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 		return fmt.Errorf("move the clock: %w", err)
 	}
 	// First move the clock to where the open transactions time out, so that their markers and producers age for the rest of d.
+	// One stop for each transaction would use up the 64 moves that a topic remembers.
 	if last := b.lastTimeout(ctx, d); last > 0 {
 		first := min(last.Truncate(time.Millisecond)+time.Millisecond, d) // the clock counts whole ms
 		if err := b.moveClock(ctx, first); err != nil || first == d {

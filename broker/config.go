@@ -58,6 +58,7 @@ type Config struct {
 	// Forwarded reports whether a connection arrived through a mapped port of the container that the broker runs in. The
 	// broker advertises localhost to such a client, unless advertised.listeners has another host. If nil, no connection is
 	// forwarded.
+	// The container's own address may not work from outside.
 	Forwarded func(local, remote net.Addr) bool
 
 	// AdvertisedHost and AdvertisedPort, if not zero, replace the host and the port that advertised.listeners=auto would advertise.

@@ -7,6 +7,9 @@ import (
 )
 
 // This file sizes the buffer of a Fetch response, and reserves it in the budget for responses before it is taken.
+//
+// A fetch reserves after its wait and before its read, so fetches that wake together see each
+// other's memory. The size is an upper bound, because a buffer that grew would escape the budget.
 
 const (
 	// largestBuffer limits the size of one response, whatever the client's own limit: larger responses are no faster and

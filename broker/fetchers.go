@@ -200,6 +200,8 @@ func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fe
 
 // endPolls ends, on all running brokers, the waiting Fetch requests of those lagging group members whose verdict is
 // Polling, so that their next request shows whether they fetch their assigned partitions.
+//
+// An early, empty response is valid. Counting the old poll could count a member that has left.
 func (b *Broker) endPolls(ctx context.Context, lagging []fetching.Lagging) error {
 	request := fetchersRequest{Clients: map[string]bool{}, EndPolls: true}
 	for _, m := range lagging {

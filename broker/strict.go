@@ -21,6 +21,10 @@ import (
 //
 // The delay of the first rebalance needs no code: in the mode, dev and brokertest leave its setting at Kafka's default.
 // For share groups, newGroups makes the coordinator take its steps in Kafka's order.
+//
+// A wrapper that only hid a share group's assignment would leave it in the description, and the
+// first member would still get all partitions. oncelog's own clients are not exempt from the orders
+// and the cut batches, because they must work with Kafka too.
 
 // A strictMode holds the state of the strict mode of one broker. It is safe for concurrent use.
 type strictMode struct {

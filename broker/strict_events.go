@@ -18,6 +18,9 @@ import (
 )
 
 // This file reports what the strict mode has done to a client. strict_held.go does that for the readers of late markers.
+//
+// An effect is reported where a client meets it, because a late topic that no client asks for
+// explains no failure.
 
 // An effect is one response that the mode has changed, or one wait that it has caused.
 type effect struct {

@@ -38,6 +38,9 @@ type lateTopics struct {
 
 // A lateNotice reports to a broker that a request begins or has ended. The first notice comes before the change, so that no
 // client sees the new state and then the old one.
+//
+// For an automatic creation, the mode wraps only the creation, because Metadata requests are too
+// frequent to announce.
 type lateNotice struct {
 	Request string                  `json:"request"`
 	Begins  []string                `json:"begins,omitempty"`  // the topics that the request may change

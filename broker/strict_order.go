@@ -12,6 +12,9 @@ import (
 
 // reorder gives a list of several elements another order, which depends only on the list and not on chance. With more
 // than two elements, the result is not sorted by key either.
+//
+// It uses positions, not a hash of the names, so a test with random names gets the same order in
+// each run.
 func reorder[T any, K cmp.Ordered](list []T, key func(T) K) {
 	slices.Reverse(list)
 	if len(list) < 3 {

@@ -29,6 +29,10 @@ const (
 )
 
 // A state is one instance of a stateRule: a partition of its own, with one placement and one transaction protocol.
+//
+// The same state and check serve a crash, a new leader and compaction. A check requires only what a
+// client needs, so any final error counts as a rejection. The cases of a crash share one restart,
+// which can take a minute.
 type state struct {
 	t         *T
 	log       partition

@@ -7,6 +7,9 @@ import (
 
 // This file has the table of a transaction's life: each way in which it ends, and each request that can follow.
 // engine_life.go runs its cells.
+//
+// The cases are generated, because a broker can keep a guarantee on one path and break it on the
+// next.
 
 // An ending is one way in which a transaction ends, with what happens to its transactional id afterwards.
 type ending struct {

@@ -268,6 +268,9 @@ func (p *Partition) SetConfig(c log.Config) {
 // Append stores a batch on the leader and waits as long as its acks require. A duplicate waits as the original batch
 // did, because that can still be truncated until it is committed.
 //
+// A batch that the store has accepted cannot be canceled. So after an error, the batch is either in
+// the log already, or will never be there.
+//
 // Errors: NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, REQUEST_TIMED_OUT when ctx ends or the deadline passes,
 // OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, KAFKA_STORAGE_ERROR, ErrGuardGone. With
 // ErrRefused it is certain that the batch is not stored.

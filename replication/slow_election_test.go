@@ -14,6 +14,9 @@ import (
 )
 
 // slowOperations is how many times the delay of a slow disk may add to a failover (guarantee 29).
+//
+// There are two writes for each of three appends of the old leader, four operations for the vote,
+// three for the new leader's first entries, and two for the record.
 const slowOperations = 15
 
 // timeToWrite returns the time until each partition has acknowledged an append, or limit.

@@ -36,6 +36,9 @@ const everything = "everything"
 
 // For each request in testdata/permissions.txt, users with various ACLs get the responses that the file records:
 // Kafka's, apart from the listed differences.
+//
+// The requests also name missing, null and empty resources, because a handler that looks something
+// up before it checks the permission differs there first.
 func TestPermissions(t *testing.T) {
 	scenario.Run(t, permissionsFile, *permissionsFrom != "", func(t *testing.T, steps []*scenario.Step) {
 		if *permissionsFrom != "" {

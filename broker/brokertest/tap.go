@@ -18,6 +18,9 @@ import (
 // A tap is the broker's end of a client's connection. It passes all bytes unchanged until the test has its first fault.
 // From the next request or fetched response on, they go through the fault proxy, and neither side notices. So tests without faults reach
 // the broker directly, and a fault also affects the clients that are connected already.
+//
+// A permanent proxy would hide how the broker treats connections, and closing them would be a fault
+// that the test has not asked for.
 type tap struct {
 	net.Conn
 	// divert returns nil while the test has no faults. Otherwise it hands client to the proxy, and returns the

@@ -332,6 +332,9 @@ func listsResults(key int16) bool {
 
 // endSession responds to a fetch as if its session were out of step. The client then names all its partitions in its next fetch,
 // and replaces the session. It forwards a request that is in no session, or that closes it.
+//
+// An error of the whole response would never reach the application, and waiting for a record would
+// hide it from an idle consumer.
 func (s *session) endSession(ctx context.Context, e *exchange, request kmsg.Request, frame []byte) error {
 	var code int16
 	if fetch, ok := request.(*kmsg.FetchRequest); ok && fetch.SessionEpoch > 0 {

@@ -18,6 +18,11 @@ import (
 // This file applies rules to a fetch that matches them only by its response: it was already waiting when the rule was added, or it
 // belongs to a session, whose requests leave out most partitions. The response names each partition for which it has records, so the
 // proxy need not follow sessions.
+//
+// Following them would take memory for each partition, and fail for a session that began before the
+// proxy. A Fetch with an error for some partitions is forwarded whole, so that the broker's session
+// matches the client's. A ShareFetch has changed the broker's state by the time of its response, so
+// it then gets only faults for responses.
 
 // A keptFetch is the newest fetch of a connection.
 type keptFetch struct {

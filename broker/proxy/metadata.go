@@ -38,6 +38,8 @@ type lookup struct {
 
 // rejectTopics carries out e.hit, the error of a topic or its partitions, together with those of other rules for the other topics.
 // It asks the broker on the client's connection, so the response fits the client's login and listener.
+//
+// A cache of earlier responses would be empty at a client's first request.
 func (s *session) rejectTopics(ctx context.Context, e *exchange, request *kmsg.MetadataRequest, frame []byte) error {
 	var places []place
 	var parts []fault.Part

@@ -14,6 +14,10 @@ import (
 // errorResponse builds the response with which Kafka refuses request with the error code. Depending on the code, each element
 // of the request has it, such as a partition, a group or a resource, or the whole response. It returns an error if the response has
 // no field for a code.
+//
+// Clients decide by the form: aiokafka retries a failed OffsetFetch that has partitions, and skips
+// records otherwise. The reference is the broker's own refusal, because Kafka's getErrorResponse
+// has another form than Kafka uses for a topic of Metadata.
 func errorResponse(request kmsg.Request, code int16) (kmsg.Response, error) {
 	if request.Key() == keyApiVersions && code == kerr.UnsupportedVersion.Code {
 		return unsupportedVersion(max(request.GetVersion()-1, 0)), nil

@@ -16,6 +16,10 @@ import (
 //
 // Cut holds back the bytes from one node to another, whichever of them opened the connection. Heal delivers them, as a
 // network does after an outage.
+//
+// A cut also holds back the end of a connection, so a node does not notice that the other side was
+// killed. The proxy of an ended node refuses connections, because brokers treat such a peer as dead
+// at once, but wait for a silent one.
 type Mesh struct {
 	targets map[int32]string // where the nodes listen
 	tasks   sync.WaitGroup

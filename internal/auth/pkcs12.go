@@ -58,6 +58,9 @@ var openLength = []byte{0x30, 0x80}
 
 // readPKCS12 returns the entries of a PKCS12 key store, whichever program wrote it. password opens the store, and
 // keyPassword its private keys.
+//
+// Go's libraries read only one key, and do not report which certificates Java trusts. Trusting all
+// of them would admit more clients than Kafka does.
 func readPKCS12(content []byte, password, keyPassword string) ([]storeEntry, error) {
 	var file pkcs12File
 	var safe []byte

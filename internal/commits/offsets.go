@@ -42,6 +42,8 @@ func (o *Offsets) SeePosition(f Fetcher, offset int64) {
 
 // BeginCommit returns the partitions whose offsets differ from the last successful commit. A first offset of 0 is no change, because
 // it follows no record. The caller calls confirm before the client gets a successful response.
+//
+// kafka-python commits offset 0 without having read a record.
 func (o *Offsets) BeginCommit(client string, request *kmsg.OffsetCommitRequest) (changes Changes, confirm func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

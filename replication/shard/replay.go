@@ -72,6 +72,8 @@ func (r *replay[V]) advance(ctx context.Context, p Partition) error {
 // applyAppended applies b, which this node has just appended at offset and which is committed, to the view (the
 // coordinator's state) directly from memory. It does nothing if b is not the next batch, another goroutine is applying,
 // or the view is persisted; advance then reads it from the log.
+//
+// Reading the batch back would take a tenth of the CPU time of a transaction.
 func (r *replay[V]) applyAppended(b record.Batch, offset int64) {
 	if r.persist != nil || r.next.Load() != offset {
 		return

@@ -42,6 +42,10 @@ func timeWasOver(context.Context) string { return "the time was over" }
 
 // note calls Note for the commits that are unconfirmed after a successful wait. A correct service
 // may ignore a commit that has failed.
+//
+// A client that still waits for its response fails the wait instead, because the test has not seen
+// how it reacts. A wait covers only the commits that had begun when the offsets were reached, so a
+// client that commits all the time cannot prolong it.
 func (w *confirmation) note() {
 	for _, text := range w.texts() {
 		w.notef("%s", text)

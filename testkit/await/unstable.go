@@ -46,6 +46,9 @@ func newTail(start int64) *tail {
 }
 
 // A blockage describes the transactions at which read_committed consumers of a topic stop.
+//
+// An open transaction fails a read only if it hides committed records, because a killed service
+// leaves its transaction open.
 type blockage struct {
 	tails    map[int32]*tail                  // by partition
 	states   map[int64]kadm.ListedTransaction // by producer ID

@@ -76,6 +76,9 @@ type loader func(writes []*write) error
 
 // Check finds the copies, the lost records and the partitions without a majority in q.Topic, or in all topics. It reads records
 // only where the events give a reason, and only in the topics that clients have used since q.Since and the last clear.
+//
+// The earlier records of these topics are compared too, because a retry can repeat a write of the
+// test before.
 func Check(ctx context.Context, client *kgo.Client, q Query) (*Audit, error) {
 	cluster, err := metadataOf(ctx, client)
 	if err != nil {

@@ -29,6 +29,9 @@ func dnsNames(certificate *x509.Certificate) []string {
 // Advertised returns the host that a listener with the configured host listening should advertise instead of dialed, at
 // which a client has reached it. That is dialed, unless certificate is valid only for the host that Kafka would advertise.
 // certificate is nil for a listener without TLS.
+//
+// TLS does not show which name the client has dialed, because Java sends no server name for a host
+// without a dot.
 func Advertised(certificate *x509.Certificate, listening, dialed string) string {
 	if certificate == nil || Covers(certificate, dialed) {
 		return dialed

@@ -190,6 +190,8 @@ func (es *Endpoints) Reload(s *settings.Broker) {
 }
 
 // certificateChecks is the interval at which key store files are checked for changes.
+//
+// File events would need another library, and miss the links with which Kubernetes replaces files.
 const certificateChecks = 5 * time.Second
 
 // WatchCertificates periodically reloads the listeners' key stores from disk, until ctx is done.

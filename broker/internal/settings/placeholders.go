@@ -71,6 +71,9 @@ func isProviderSetting(name string) bool {
 
 // resolve replaces the placeholders in properties, in place. A setting with a placeholder that has no value is deleted
 // from the map and reported in the error. A nil p changes nothing.
+//
+// A result is not resolved again, because it may be a password that looks like a placeholder. Kafka
+// keeps a placeholder without a value as text, which would be a password that everybody can read.
 func (p *Providers) resolve(properties map[string]string) error {
 	if p == nil {
 		return nil

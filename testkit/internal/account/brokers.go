@@ -14,6 +14,8 @@ import (
 )
 
 // beginAtLastDeletion moves the start of the period to the last reset or clear. It returns a line if that leaves out records.
+//
+// A reset deletes the history of fetches, and topics get the same names again.
 func (p *period) beginAtLastDeletion() []Line {
 	batches := inPeriod(p, p.History.Batches)
 	var before []*history.Batch

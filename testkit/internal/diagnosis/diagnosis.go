@@ -2,6 +2,11 @@
 // groups and the page all print its result. It works with any broker, and is more precise with oncelog's events, sessions and
 // history of fetches. Decision 0512 explains the design.
 //
+// A rule that lacks its facts finds nothing, and after a failed request the diagnosis does not
+// claim that there is no cause. It measures the backlog with the code of the waits, so that both
+// count the same records. Changelogs, repartition topics and retry topics are recognized by name,
+// because no request shows their purpose.
+//
 //	examine.go       collects the facts; past.go takes those of the events, deliveries.go those of the fetches
 //	commits.go       finds commits that the events lack, and offsets that were deleted or have expired
 //	transactions.go  the facts and rules about open transactions

@@ -82,6 +82,8 @@ func scanOffsets(in io.Reader, format string, offsets chan<- int64) {
 }
 
 // A Parent is the program that has started this process, and that holds its standard input open.
+//
+// A broker ends when that input closes, so it never outlives its parent.
 type Parent struct{ requests chan int64 }
 
 // WatchParent reads the standard input in, and calls ended at its end. Its goroutine may read until the process exits,

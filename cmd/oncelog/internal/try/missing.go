@@ -131,6 +131,10 @@ func (t *trial) onlyCopies() bool {
 
 // suspectTopics returns the missing topics of the baseline run t, which l describes, that are not outputs, and for which it may
 // have dropped a record. The control run shows such a drop only if it begins with them.
+//
+// Nearly every program asks for a topic before it exists, so only a suspicion repeats the baseline.
+// The client library is no evidence, because a program can give up by its own timeout. Creating the
+// topic before the response would hide a loss that Kafka shows.
 func (t *trial) suspectTopics(l *plan.Learned) []string {
 	isIncomplete := func(y judge.Yield) bool {
 		return !y.IsEmpty() && !y.Inferred && len(t.withoutResult([]judge.Yield{y})) > 0

@@ -73,6 +73,8 @@ type Settings struct {
 
 	// Inferred holds those of Outputs that the program was seen to write to beside Effects, and that
 	// the user has not named. Only a loss fails --expect there.
+	// Ignoring such a topic would pass a service that loses its event, and judging it in full would
+	// fail each service with a log.
 	Inferred []string `json:"inferred_outputs,omitempty"`
 
 	// OwnPartitions holds the partition count of each output that the program has created with a count other than Partitions.

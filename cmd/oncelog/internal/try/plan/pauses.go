@@ -20,6 +20,8 @@ func (l *Learned) LongPause() time.Duration { return min(l.SessionTimeout(), Max
 // longPauses repeats those of the planned short pauses before which the program may have taken a lock or set a mark in a
 // service of --uses. If none is at a commit, it adds a pause at the next record, when the work on the first is complete.
 // A pause at the commit also stands for a crash there.
+//
+// The short pauses stay, because a long one fires the program's timers, which can hide a duplicate.
 func longPauses(l *Learned, s *config.Settings, planned []Failure) (all []Failure) {
 	if len(s.Uses) == 0 || len(l.ServiceSteps) == 0 || l.Session == 0 {
 		return nil
