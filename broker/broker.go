@@ -327,7 +327,7 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 			err = b.metadata.SetFeature(ctx, name, level)
 		}
 		if name == cluster.ShareVersion && errors.Is(err, kerr.InvalidUpdateVersion) {
-			// A controller of 616dea48 does not raise this level while a broker is down.
+			// During an upgrade, the controller may refuse this level while a broker is down.
 			b.logger.Warn("the feature keeps its level", "feature", name, "level", b.image().Feature(name), "error", err)
 		} else if err != nil {
 			return err

@@ -115,7 +115,7 @@ func (h History) then(offsets ...int64) History {
 	return h
 }
 
-// linearize accepts long valid histories within its work bounds, even of kinds that used to be slow: commits without a
+// linearize accepts long valid histories within its work bounds, even those with many possible orders: commits without a
 // response, responses whose request time is unknown, and several clients that use the same few offsets.
 func TestSearchGrowsWithTheHistory(t *testing.T) {
 	const rounds = 20_000

@@ -35,8 +35,8 @@ type change struct {
 	MoveClock     *clockRequest         `json:"moveClock,omitempty"`
 	Forget        []UUID                `json:"forgetTopics,omitempty"`
 
-	// ShareVersion is the newest level that the broker in Register supports. A controller of
-	// 616dea48 requires it.
+	// ShareVersion is the newest level that the broker in Register supports. It is sent only for
+	// rolling upgrades, in which the controller may still check it.
 	ShareVersion int16 `json:"shareVersion,omitempty"`
 }
 
@@ -70,7 +70,8 @@ type outcome struct {
 	Refused []refused `json:"refused,omitempty"`
 	// ACLs lists the rules that each filter removed. It is null if the change was not about ACLs.
 	ACLs [][]acl.Rule `json:"acls"`
-	// ClockMoved is true if the clock was moved. A broker of 616dea48 requires it.
+	// ClockMoved is true if the clock was moved. It is sent only for rolling upgrades, in which a
+	// broker may take a response without this field for a failure.
 	ClockMoved bool `json:"clockMoved,omitempty"`
 
 	refused // the error that rejected the whole change

@@ -32,7 +32,8 @@ type format struct {
 	// Nodes holds the last known addresses of the cluster's nodes.
 	Nodes map[int32]string `json:"nodes,omitempty"`
 	// A new directory of a cluster gets these three fields. They are never read: nodeGate always
-	// applies its requirements. But without them, a broker of 616dea48 would not apply all of them.
+	// applies its requirements. After a downgrade, a program that reads them would skip a
+	// requirement whose field is missing.
 	PermissionRequired       bool `json:"permission.required,omitempty"`
 	BothListenersRequired    bool `json:"both.listeners.required,omitempty"`
 	SecondPermissionRequired bool `json:"second.permission.required,omitempty"`

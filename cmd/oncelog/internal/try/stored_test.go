@@ -25,7 +25,7 @@ const (
 	storedTimedOut = 30
 )
 
-// openStored returns a copy of the try of the program "after" that commit 616dea48 has saved.
+// openStored returns a copy of the stored try of the program "after" in testdata.
 func openStored(t *testing.T) (verdict.Store, *verdict.Result) {
 	t.Helper()
 	store := verdict.Store{Dir: t.TempDir()}
