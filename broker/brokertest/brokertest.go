@@ -52,6 +52,8 @@ type Options struct {
 	Topics []broker.NewTopic
 	// TCP makes the brokers listen on free ports of 127.0.0.1, so that any client and any process can connect without
 	// Dial. There is no Network then, and the test cannot run in a testing/synctest bubble.
+	// Start and StartCluster reserve the ports against other tests and commands of oncelog until the
+	// test ends. If another program takes one before the first start, they choose others.
 	TCP bool
 	// Features are finalized levels, such as transaction.version.
 	Features map[string]int16

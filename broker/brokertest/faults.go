@@ -59,6 +59,14 @@ func (s *Server) Fault(t testing.TB, rule string) {
 //
 // A killed broker starts again when the fault ends, unless the test has started or stopped it since.
 // Its entry in Servers is stale until Start or StartAll renews it, so use the methods of Cluster.
+// The waits, sends and resets of that entry still apply to the cluster. The rules outlast restarts.
+//
+// Sends, reads and waits avoid a broker that is paused or isolated. A send fails if its leader
+// cannot write to its disk, or is killed during the write, because a retry could store a duplicate.
+//
+// Stop, Kill and Crash work during any fault, and a rule for the disk does not affect the shutdown.
+// A pause ends with its broker, but the other faults last: Start returns an error during fail-disk,
+// and waits during isolate.
 func (c *Cluster) Fault(t testing.TB, rule string) {
 	t.Helper()
 	s := c.anyServer()

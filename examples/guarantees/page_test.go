@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Each Go block of the guide is a copy of code in this directory, and the guide shows each service with its test.
+// Each Go block of the guide is a copy of code in this directory, and the guide shows one service and
+// the tests of all three.
 func TestPageShowsThisCode(t *testing.T) {
 	page := read(t, "../../docs/guides/go-guarantees.md")
 	source := read(t, "billing_test.go") + read(t, "faults_test.go")
@@ -16,7 +17,7 @@ func TestPageShowsThisCode(t *testing.T) {
 			t.Errorf("the guide shows code that is not in examples/guarantees:%s", block[1])
 		}
 	}
-	for _, name := range []string{"atMostOnce", "atLeastOnce", "exactlyOnce", "TestAtMostOnce", "TestAtLeastOnce", "TestExactlyOnce"} {
+	for _, name := range []string{"atLeastOnce", "TestAtMostOnce", "TestAtLeastOnce", "TestExactlyOnce"} {
 		if !strings.Contains(page, "```go\nfunc "+name+"(") {
 			t.Errorf("the guide does not show %s", name)
 		}

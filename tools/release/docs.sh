@@ -17,9 +17,8 @@ rewrite() {
 without_warnings() { sed '/docs.sh removes this line/{N;d;}'; }
 
 guide() {
-  without_warnings | sed -e '/# until the first release/d' -e '/^make -C ~\/oncelog packages/d' \
-    -e "s|~/oncelog/tools/packages/pypi|$pypi|" -e "s|\"git+https:[^\"]*/pypi\"|$pypi|" -e "s|~/oncelog/dist/packages/npm/\*.tgz|$npm|" \
-    -e 's/^pip can also install the package without a clone\. //' \
+  without_warnings | sed -e '/^make -C ~\/oncelog packages/d' \
+    -e "s|~/oncelog/tools/packages/pypi|$pypi|" -e "s|~/oncelog/dist/packages/npm/\*.tgz|$npm|" \
     -e 's/^Until oncelog is .* at a clone\. //' -e '/^go mod edit .* -replace /d' \
     -e "/<artifactId>oncelog-/{n;s|<version>.*<|<version>$version<|;}"
 }
@@ -30,7 +29,7 @@ readme() {
       print "Install it into a virtual environment of Python, or [with npm, Homebrew, Docker or Go](docs/install.md)."
       print "Then start a broker on `localhost:9092`, with a web console on http://localhost:10092. It runs until you press Ctrl-C:"
       print "\n```sh\npip install " pypi "\noncelog dev --faults\n```\n"
-      sub(/ \(\[other ways to install\][^)]*\)\)/, "")
+      sub(/ \(\[more on installing\][^)]*\)\)/, "")
     }
     /^cd examples\/shipping$/ { next }
     /^Install the plugin/ {
@@ -47,13 +46,14 @@ readme() {
     }'
 }
 
-# packages_first moves the sections that precede "From a release" behind it, and adds pip and npm to its table.
+# packages_first replaces the section "From a release" with the sections of tools/release/install.md,
+# and adds pip and npm to their table. The section "From a clone" then comes second.
 packages_first() {
-  without_warnings | awk -v pypi="$pypi" -v npm="$npm" '
-    /^## From a clone/ { holding = 1 }
-    /^## From a release/ { holding = 0 }
-    holding { held = held $0 "\n"; next }
-    /^## GitHub Actions/ { printf "%s", held }
+  printf '# Install\n\n'
+  clone=$(sed -n '/^## From a release/q; /^## From a clone/,$p')
+  sed -n '/^## From a release/,$p' tools/release/install.md | sed 's|](\.\./\.\./docs/|](|g' |
+    clone=$clone awk -v pypi="$pypi" -v npm="$npm" '
+    /^## / && ++section == 2 { print ENVIRON["clone"] "\n" }
     /^\| Homebrew/ {
       print "| pip, with Python 3.10 or later | `pip install " pypi "` |"
       print "| npm | `npm install --save-dev " npm "`; the command is then `npx oncelog` |"

@@ -104,18 +104,19 @@ func TestActionStartsABroker(t *testing.T) {
 	}
 }
 
-// The GitHub Action runs oncelog try with the flags that docs/install.md shows, and writes the output to the job
-// summary. If the program cannot start, the step fails and the summary says why.
+// The GitHub Action runs oncelog try with the flags that tools/release/install.md shows, and
+// writes the output to the job summary. If the program cannot start, the step fails and the
+// summary says why.
 func TestActionTriesAProgram(t *testing.T) {
 	long(t)
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "install.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "tools", "release", "install.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, line, _ := strings.Cut(string(page), "\n    try: ")
 	flags, _, found := strings.Cut(line, " -- python payments.py\n")
 	if !found {
-		t.Fatal("docs/install.md does not show how to try payments.py")
+		t.Fatal("tools/release/install.md does not show how to try payments.py")
 	}
 	run := newActionRun(t)
 	const program = ` --effects stdout --runs 2 -- sh -c 'oncelog/oncelog consume orders --group billing -b "$KAFKA_BOOTSTRAP_SERVERS"'`

@@ -40,7 +40,7 @@ rm "$licenses"
 fails 'license of Go, ' check_licenses
 
 if test -n "${ALL-}"; then
-  snippet sh 'With pip, from the source' ../install.md | sed "s|https://[^#]*|file://$root|" | PIP_FORCE_REINSTALL=1 sh -eux
+  snippet sh 'With pip, from the source' ../../tools/release/install.md | sed "s|https://[^#]*|file://$root|" | PIP_FORCE_REINSTALL=1 sh -eux
   pytest -q test_billing.py
 fi
 
