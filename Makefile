@@ -263,7 +263,7 @@ idle3: ## measure the CPU time of three brokers with 1,000 unused partitions
 matrix: build ## run the conformance suite against oncelog, Kafka and two mocks; write docs/results/conformance-matrix.md
 	tools/matrix.sh
 
-outages: build ## compare with Apache Kafka what Java's client can do when a broker fails, and write docs/results/outages.md
+outages: build ## compare with Apache Kafka what Java's client can do when one of three brokers fails
 	$(if $(RECORD),tools/outages/run.sh kafka tools/outages/kafka.tsv)
 	tools/outages/run.sh bin/oncelog tools/outages/oncelog.tsv
 	$(GO) run -C tools/outages .

@@ -21,7 +21,7 @@ var refusalError = regexp.MustCompile(`Failed to fetch committed offsets`)
 // refusalCodes are the errors with which Kafka refuses OffsetFetch in a failover.
 var refusalCodes = []int16{kerr.NotCoordinator.Code, kerr.CoordinatorLoadInProgress.Code, kerr.CoordinatorNotAvailable.Code}
 
-// An errorOnKafka is an error that a library also reports on Apache Kafka 4.4.0. tools/outages/page.tmpl lists them all.
+// An errorOnKafka is an error that a library also reports on Apache Kafka 4.4.0. README.md lists them all.
 type errorOnKafka struct {
 	fault       string
 	library     string

@@ -2,7 +2,7 @@
 // they go on without a gap, a reset or an aborted record when it fails. It also checks the dead letters of Java's share consumer.
 // With -producers, it checks instead that no outage makes a new producer of confluent-kafka or Java fail or lose a record, and that
 // services of five libraries get through each kind of outage. A service is a consumer or a transactional
-// producer that runs as in an application; docs/results/outages.md has the method of that part.
+// producer that runs as in an application; README.md has the method of that part.
 // run.sh installs the clients and runs it in this directory.
 //
 //	broker.go          the brokers, their faults and their events

@@ -2,23 +2,26 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
 
 func TestPageShowsTheStoredResults(t *testing.T) {
-	want, compareErr := checkedPage()
-	got, readErr := os.ReadFile(pagePath)
-	if err := errors.Join(compareErr, readErr); err != nil {
+	page, readErr := os.ReadFile("../../docs/reference/differences.md")
+	if err := errors.Join(compareStored(), readErr); err != nil {
 		t.Fatal(err)
 	}
-	if string(got) != want {
-		t.Error("docs/results/outages.md is outdated: edit page.tmpl, and run go run -C tools/outages .")
+	cells := allCells()
+	same := slices.DeleteFunc(allCells(), needsBothReplicas)
+	if want := fmt.Sprintf("Of %d results, %d are the same", len(cells), len(same)); !strings.Contains(string(page), want) {
+		t.Errorf("docs/reference/differences.md does not say %q", want)
 	}
 }
 
-// The template claims this in a fixed sentence, and the page has no rows for it.
+// "Two replicas" in docs/reference/differences.md claims this.
 func TestThreeReplicasSurviveEachOutage(t *testing.T) {
 	for _, name := range []string{"oncelog.tsv", "kafka.tsv"} {
 		works, err := readResults(name)
@@ -27,7 +30,7 @@ func TestThreeReplicasSurviveEachOutage(t *testing.T) {
 		}
 		for _, c := range allCells() {
 			if c.replicas == 3 && c.minInSync < 3 && !works[c] {
-				t.Errorf("%s: %v failed, but page.tmpl says that it works", name, c)
+				t.Errorf("%s: %v failed, but differences.md says that it works", name, c)
 			}
 		}
 	}

@@ -1,6 +1,6 @@
 // Command outages compares what Java's client can do on oncelog and on Apache Kafka while one of three brokers has failed.
-// It reads oncelog.tsv and kafka.tsv, which run.sh writes, from the current directory. If they differ exactly as
-// docs/reference/differences.md says, it writes docs/results/outages.md. Otherwise it lists the cells, and exits with 1.
+// It reads oncelog.tsv and kafka.tsv, which run.sh writes, from the current directory. Unless they differ exactly as
+// docs/reference/differences.md says, it lists the cells, and exits with 1. README.md has the method.
 package main
 
 import (
@@ -8,30 +8,25 @@ import (
 	"os"
 )
 
-const pagePath = "../../docs/results/outages.md"
-
 func main() {
-	text, err := checkedPage()
-	if err == nil {
-		err = os.WriteFile(pagePath, []byte(text), 0o644)
-	}
-	if err != nil {
+	if err := compareStored(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	fmt.Println("outages: each difference is documented; see docs/results/outages.md")
+	fmt.Println("outages: each difference is documented in docs/reference/differences.md")
 }
 
-func checkedPage() (string, error) {
+// compareStored compares the results in oncelog.tsv with those in kafka.tsv.
+func compareStored() error {
 	oncelog, err := readResults("oncelog.tsv")
 	if err != nil {
-		return "", err
+		return err
 	}
 	kafka, err := readResults("kafka.tsv")
 	if err != nil {
-		return "", err
+		return err
 	}
-	return page(oncelog, kafka), compare(oncelog, kafka)
+	return compare(oncelog, kafka)
 }
 
 func readResults(path string) (results, error) {
