@@ -7,14 +7,14 @@ import (
 
 // A Check is the result of a run's verification of its own data.
 type Check struct {
-	OK         bool     `json:"ok"`
-	Written    int64    `json:"written"` // records that were acknowledged and not aborted
-	Stored     int64    `json:"stored"`  // records according to the log's offsets; -1 if not queried
-	Read       int64    `json:"read"`    // records that were read; -1 if the run reads none
-	Missing    int64    `json:"missing"`
-	Duplicates int64    `json:"duplicates"`
-	OutOfOrder int64    `json:"out_of_order"`
-	Damaged    int64    `json:"damaged"`
+	OK         bool     `json:"ok"`              // the data is correct
+	Written    int64    `json:"written"`         // records that were acknowledged and not aborted
+	Stored     int64    `json:"stored"`          // records according to the log's offsets; -1 if not queried
+	Read       int64    `json:"read"`            // records that were read; -1 if the run reads none
+	Missing    int64    `json:"missing"`         // written, but not found
+	Duplicates int64    `json:"duplicates"`      // found more than once
+	OutOfOrder int64    `json:"out_of_order"`    // not in the order of their producer
+	Damaged    int64    `json:"damaged"`         // read with a changed value
 	Aborted    int64    `json:"aborted_visible"` // records of aborted transactions that were read
 	Problems   []string `json:"problems"`        // descriptions; empty if the data is correct
 

@@ -11,72 +11,74 @@ import (
 	"time"
 )
 
-// Schema is the version of the report's JSON format.
+// Schema is the version of the report's JSON format. It changes if a field changes its meaning.
 const Schema = 1
 
 // A Report holds the measurements of a run and the result of its data check.
 type Report struct {
-	Schema           int                `json:"schema"`
-	Bench            Kind               `json:"bench"`
-	Started          time.Time          `json:"started"`
-	Client           string             `json:"client"`
-	Broker           Broker             `json:"broker"`
-	Settings         Settings           `json:"settings"`
-	Interrupted      bool               `json:"interrupted"`
-	Seconds          float64            `json:"seconds"` // length of the measured interval
-	Records          int64              `json:"records"` // completed within the interval
-	Bytes            int64              `json:"bytes"`   // size of their values
-	RecordsPerSecond float64            `json:"records_per_second"`
-	MBPerSecond      float64            `json:"mb_per_second"` // 10^6 bytes
-	Transactions     *Transactions      `json:"transactions,omitempty"`
+	Schema           int                `json:"schema"`                   // see the constant Schema
+	Bench            Kind               `json:"bench"`                    // produce, consume, e2e or txn
+	Started          time.Time          `json:"started"`                  // in UTC
+	Client           string             `json:"client"`                   // versions of oncelog and franz-go
+	Broker           Broker             `json:"broker"`                   // the measured cluster
+	Settings         Settings           `json:"settings"`                 // parameters of the run
+	Interrupted      bool               `json:"interrupted"`              // the figures cover the time until the interrupt
+	Seconds          float64            `json:"seconds"`                  // length of the measured interval
+	Records          int64              `json:"records"`                  // acknowledged, read or committed within the interval
+	Bytes            int64              `json:"bytes"`                    // size of their values
+	RecordsPerSecond float64            `json:"records_per_second"`       // Records divided by Seconds
+	MBPerSecond      float64            `json:"mb_per_second"`            // 10^6 bytes
+	Transactions     *Transactions      `json:"transactions,omitempty"`   // only for txn
 	FromFollowers    *float64           `json:"from_followers,omitempty"` // share of the records that were read, 0 to 1; only with a rack
-	Latency          map[string]Latency `json:"latency_ms"`
-	// the longest delay of a send behind its schedule, caused by the run itself or by backpressure
+	Latency          map[string]Latency `json:"latency_ms"`               // of the work due in the interval; see latencyNames
+	// the longest delay of a send behind its schedule, caused by the run itself or by backpressure;
+	// 0 without a rate, or if no delay was above 2 ms
 	SenderLate float64  `json:"sender_late_ms"`
-	Errors     int64    `json:"errors"`
-	FirstError string   `json:"first_error,omitempty"`
-	Check      Check    `json:"check"`
-	Series     []Second `json:"series"`
+	Errors     int64    `json:"errors"`                // failed records and transactions
+	FirstError string   `json:"first_error,omitempty"` // the error that ended the run
+	Check      Check    `json:"check"`                 // whether the data is correct
+	Series     []Second `json:"series"`                // each second of the interval
 }
 
 // A Broker describes the measured cluster.
 type Broker struct {
-	Addresses []string `json:"addresses"`
-	ClusterID string   `json:"cluster_id"`
-	Brokers   int      `json:"brokers"`
-	Speaks    string   `json:"speaks"` // guessed from ApiVersions, such as "v4.1"
+	Addresses []string `json:"addresses"`  // from the command line
+	ClusterID string   `json:"cluster_id"` // from Metadata
+	Brokers   int      `json:"brokers"`    // number of brokers
+	Speaks    string   `json:"speaks"`     // oldest Kafka with the API versions of each broker, such as "v4.1"
 }
 
 // Transactions counts the transactions that ended within the measured interval.
 type Transactions struct {
-	Committed        int64   `json:"committed"`
-	Aborted          int64   `json:"aborted"`
-	CommitsPerSecond float64 `json:"commits_per_second"`
+	Committed        int64   `json:"committed"`          // acknowledged commits
+	Aborted          int64   `json:"aborted"`            // acknowledged aborts
+	CommitsPerSecond float64 `json:"commits_per_second"` // Committed divided by Report.Seconds
 }
 
-// A Latency is the distribution of one kind of latency, in milliseconds.
+// A Latency is the distribution of one kind of latency, in milliseconds, exact to three digits.
 type Latency struct {
-	Count int64   `json:"count"`
-	Mean  float64 `json:"mean"`
-	P50   float64 `json:"p50"`
-	P90   float64 `json:"p90"`
-	P99   float64 `json:"p99"`
-	P999  float64 `json:"p99.9"`
-	Max   float64 `json:"max"`
+	Count int64   `json:"count"` // number of measurements
+	Mean  float64 `json:"mean"`  // arithmetic mean
+	P50   float64 `json:"p50"`   // median
+	P90   float64 `json:"p90"`   // 90th percentile
+	P99   float64 `json:"p99"`   // 99th percentile
+	P999  float64 `json:"p99.9"` // 99.9th percentile
+	Max   float64 `json:"max"`   // longest measurement
 }
 
 // A Second holds the figures of one second of the measured interval. Its latencies are those of the work that completed in it.
 type Second struct {
-	Second  int64   `json:"second"`
-	Records int64   `json:"records"`
-	Bytes   int64   `json:"bytes"`
-	Errors  int64   `json:"errors"`
-	P50     float64 `json:"p50_ms"`
-	P99     float64 `json:"p99_ms"`
-	Max     float64 `json:"max_ms"`
+	Second  int64   `json:"second"`  // position in the interval
+	Records int64   `json:"records"` // completed in this second
+	Bytes   int64   `json:"bytes"`   // size of their values
+	Errors  int64   `json:"errors"`  // failed records and transactions
+	P50     float64 `json:"p50_ms"`  // median latency
+	P99     float64 `json:"p99_ms"`  // 99th percentile
+	Max     float64 `json:"max_ms"`  // longest latency
 }
 
-// latencyNames lists the latencies in display order, with their meanings.
+// latencyNames lists the latencies in display order, with their meanings. "fetch" includes the
+// time that the broker waits for new records, and "visible" ends with a transaction's last record.
 var latencyNames = []struct{ name, means string }{
 	{"ack", "due to acknowledged"},
 	{"e2e", "due to read"},

@@ -2,9 +2,11 @@ package bench
 
 import (
 	"flag"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 )
@@ -67,26 +69,19 @@ func TestCompare(t *testing.T) {
 	same(t, "compare.txt", text.String())
 }
 
-// TestEveryFieldIsDocumented checks that docs/reference/bench.md mentions every JSON field of a report.
+// TestEveryFieldIsDocumented checks that each JSON field of a report has a comment, because
+// docs/reference/bench.md sends its readers to them.
 func TestEveryFieldIsDocumented(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "..", "docs", "reference", "bench.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, of := range []reflect.Type{
-		reflect.TypeFor[Report](), reflect.TypeFor[Settings](), reflect.TypeFor[Broker](), reflect.TypeFor[Transactions](),
-		reflect.TypeFor[Latency](), reflect.TypeFor[Second](), reflect.TypeFor[Check](),
-	} {
-		for i := range of.NumField() {
-			name, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
-			if name != "-" && !strings.Contains(string(page), "`"+name+"`") {
-				t.Errorf("docs/reference/bench.md does not say what `%s` of %s is", name, of)
-			}
+	for _, name := range []string{"report.go", "settings.go", "check.go"} {
+		files := token.NewFileSet()
+		file, err := parser.ParseFile(files, name, nil, parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	for _, n := range latencyNames {
-		if !strings.Contains(string(page), "`"+n.name+"`") {
-			t.Errorf("docs/reference/bench.md does not say what latency `%s` is", n.name)
+		for node := range ast.Preorder(file) {
+			if field, ok := node.(*ast.Field); ok && field.Tag != nil && field.Doc == nil && field.Comment == nil {
+				t.Errorf("%v: the field %s has no comment", files.Position(field.Pos()), field.Tag.Value)
+			}
 		}
 	}
 }

@@ -42,25 +42,25 @@ func (s *Seconds) UnmarshalJSON(b []byte) error {
 
 // Settings holds the parameters of a run. Its report repeats them.
 type Settings struct {
-	Topic           string  `json:"topic"` // if empty, the run creates its own and deletes it at the end
-	Partitions      int32   `json:"partitions"`
+	Topic           string  `json:"topic"`              // if empty, the run creates its own and deletes it at the end
+	Partitions      int32   `json:"partitions"`         // of the topic
 	Replicas        int16   `json:"replication_factor"` // -1 for the broker's default
 	Size            int     `json:"size"`               // bytes of a record's value
-	Producers       int     `json:"producers"`
-	Consumers       int     `json:"consumers"`
-	Rate            float64 `json:"rate"` // records or transactions per second of all producers; 0 means as fast as possible
-	Warmup          Seconds `json:"warmup_seconds"`
-	Duration        Seconds `json:"duration_seconds"` // if 0, the run ends after Records
-	Records         int64   `json:"records"`          // if 0, the run ends after Duration
-	Acks            string  `json:"acks"`             // all, 1 or 0
-	Compression     string  `json:"compression"`
-	BatchBytes      int32   `json:"batch_bytes"`
-	Linger          Seconds `json:"linger_seconds"`
-	MaxBuffered     int     `json:"max_buffered"` // records that a producer buffers
-	TransactionSize int     `json:"transaction_size"`
-	AbortRatio      float64 `json:"abort_ratio"`
-	ReadBack        bool    `json:"read_back"`      // for Produce: read the records back and check them
-	Rack            string  `json:"rack,omitempty"` // client.rack of the consumers
+	Producers       int     `json:"producers"`          // number of producing clients
+	Consumers       int     `json:"consumers"`          // number of consuming clients
+	Rate            float64 `json:"rate"`               // records or transactions per second of all producers; 0 means as fast as possible
+	Warmup          Seconds `json:"warmup_seconds"`     // load before the measured interval
+	Duration        Seconds `json:"duration_seconds"`   // if 0, the run ends after Records
+	Records         int64   `json:"records"`            // transactions for Txn; if 0, the run ends after Duration
+	Acks            string  `json:"acks"`               // all, 1 or 0
+	Compression     string  `json:"compression"`        // a key of Codecs
+	BatchBytes      int32   `json:"batch_bytes"`        // size of the largest batch
+	Linger          Seconds `json:"linger_seconds"`     // how long a batch waits for more records
+	MaxBuffered     int     `json:"max_buffered"`       // records that a producer buffers
+	TransactionSize int     `json:"transaction_size"`   // for Txn: records in a transaction
+	AbortRatio      float64 `json:"abort_ratio"`        // for Txn: share of transactions that are aborted
+	ReadBack        bool    `json:"read_back"`          // for Produce: read the records back and check them
+	Rack            string  `json:"rack,omitempty"`     // client.rack of the consumers
 
 	// for Txn: how long a producer waits after CONCURRENT_TRANSACTIONS; 0 for the default of franz-go
 	TransactionBackoff Seconds `json:"transaction_backoff_seconds,omitempty"`
