@@ -73,6 +73,7 @@ func (e *Event) isFromFetch() bool {
 }
 
 // checkBounds reports lso-above-hw and log-start-moved for the Watermark event at position i.
+// Kafka can show lso-above-hw: Partition.fetchRecords reads the two values without a lock.
 func (x *index) checkBounds(i int) {
 	e := &x.history[i]
 	if e.HighWatermark >= 0 && e.LastStable > e.HighWatermark {

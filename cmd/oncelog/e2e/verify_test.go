@@ -228,10 +228,11 @@ func TestVerifyRunRefuses(t *testing.T) {
 	}
 }
 
-// verify check gives each example history in docs/reference/verify.md the verdict that the document states.
+// verify check gives each example history in docs/internals/format/history.md the verdict that
+// the page states.
 func TestHistoriesOfTheManual(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "reference", "verify.md"))
+	manual, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "internals", "format", "history.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func verifyCheck(a *cli.App) *cobra.Command {
 		Use: "check FILE", Short: "Judge a saved history, or one that another program wrote",
 		Long: `Judge a history: a file with one JSON object a line, one for each thing that a client
 did or was told. verify run writes one with --history; clients in any language can
-write one, too. The manual has the format: ` + manual.URL + `reference/verify.md
+write one, too. The manual has the format: ` + manual.URL + `internals/format/history.md
 
 Exit codes: 0: no guarantee was broken. 1: one was. 2: the file is not a history. 4: not
 proven, because the history has no round event or misses the minimums of its run, because a
