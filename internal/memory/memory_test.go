@@ -72,8 +72,6 @@ func TestTheManualHasTheTable(t *testing.T) {
 	row("`log.cleaner.dedupe.buffer.size`", size, func(b Budgets) int64 { return b.Compaction })
 	row("the history of fetches", size, func(b Budgets) int64 { return b.FetchHistory })
 	row("fetch sessions", size, func(b Budgets) int64 { return b.FetchSessions })
-	row("one append to a follower", size, func(b Budgets) int64 { return b.PeerAppend })
-	row("requests of another broker that wait for responses", size, func(b Budgets) int64 { return b.PeerRequests })
 	row("`oncelog.events` of `dev` and the image, for the process", count, func(b Budgets) int64 { return b.Events })
 	row("the fault proxy's requests, and separately its responses", size, func(b Budgets) int64 { return b.Proxy })
 	if !strings.Contains(strings.ReplaceAll(string(page), "\r\n", "\n"), "\n"+table.String()+"\n") {

@@ -21,6 +21,6 @@ else
 - [What oncelog is for]($pages/README.md)
 - [How to install it]($pages/docs/install.md)
 - [What has changed]($pages/docs/reference/changes.md)
-- [How to upgrade]($pages/docs/reference/upgrades.md)
+- [How to upgrade]($pages/docs/guides/operating.md#upgrade)
 END
 fi

@@ -194,7 +194,7 @@ func TestTheNotesOfTheFirstReleaseAreForNewUsers(t *testing.T) {
 			t.Fatalf("%s: %v:\n%s", c.tag, err, notes)
 		}
 		for page, want := range map[string]bool{
-			"install.md": true, "first-steps.md": c.first, "reference/changes.md": !c.first, "reference/upgrades.md": !c.first,
+			"install.md": true, "first-steps.md": c.first, "reference/changes.md": !c.first, "guides/operating.md#upgrade": !c.first,
 		} {
 			if got := strings.Contains(string(notes), "/"+c.tag+"/docs/"+page); got != want {
 				t.Errorf("%s: the notes link %s: %t, want %t:\n%s", c.tag, page, got, want, notes)

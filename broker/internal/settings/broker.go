@@ -284,6 +284,7 @@ var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKe
 		doc: "The default of file.delete.delay.ms for topics."},
 	{name: "max.connection.creation.rate", typ: typeInt, def: "2147483647", dynamic: true, check: atLeast(0),
 		doc: "Has no effect: the rate of new connections is not limited."},
+	// The default exceeds the 28,232 connections that one Linux machine can open to a listener.
 	{name: "max.connections", typ: typeInt, def: "30000", dynamic: true, check: atLeast(0),
 		bind: func(s *Broker) any { return &s.MaxConnections },
 		doc: "The maximum number of connections. The broker closes further ones. Kafka's default is unlimited. " +

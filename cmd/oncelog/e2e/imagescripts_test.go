@@ -102,7 +102,7 @@ func TestScriptsAgreeWithKafkas(t *testing.T) {
 }
 
 // linesThatScriptsRead returns the lines of a transcript without random ids, and without the differences that
-// docs/guides/containers.md lists.
+// the comment of package scripts lists.
 func linesThatScriptsRead(lines []string) (kept []string) {
 	id := regexp.MustCompile(`(TopicId|Cluster ID): (<id \d+>|[\w-]{22})`)
 	for _, line := range lines {
