@@ -15,11 +15,10 @@ import (
 
 const (
 	promisesPage     = "docs/concepts/guarantees.md"
-	rulesPage        = "docs/internals/guarantee-tests.md"
 	promiseTestsFile = "cmd/testdata/guarantee-tests.txt"
 )
 
-// promisesPage has this many numbered guarantees, and rulesPage this many named rules.
+// promisesPage has this many numbered guarantees, and promiseTestsFile this many named rules.
 const (
 	numberedPromises = 41
 	namedPromises    = 52
@@ -29,37 +28,46 @@ const (
 type promise struct {
 	rule       string // its number or name
 	conditions []string
+	hasText    bool     // promiseTestsFile has lines of text for it
 	tests      []string // each is a directory, a space and a test name
 }
 
-var promiseHead = regexp.MustCompile(`^([^*]+)\*\* \(([^)]+)\)\. `)
+var (
+	promiseHead = regexp.MustCompile(`^(\d+)\. [^*]+\*\* \(([^)]+)\)\. `)
+	ruleHead    = regexp.MustCompile(`^(.+) \(([^)]+)\)$`)
+)
 
-// documentedPromises returns the list items of a page that begin with bold text, without their tests. It fails the test unless
-// there are count of them.
-func documentedPromises(t *testing.T, page string, count int) (rows []promise) {
+// documentedPromises returns the numbered guarantees of promisesPage, without their tests.
+func documentedPromises(t *testing.T) (rows []promise) {
 	t.Helper()
-	for _, entry := range strings.Split(readFile(t, page), "\n- **")[1:] {
+	for _, entry := range strings.Split(readFile(t, promisesPage), "\n- **")[1:] {
 		head := promiseHead.FindStringSubmatch(entry)
 		if head == nil {
-			t.Fatalf("an entry must begin with its number or name, and its conditions: %s", entry)
+			t.Fatalf("an entry must begin with its number, its title and its conditions: %s", entry)
 		}
 		rows = append(rows, promise{rule: head[1], conditions: strings.Split(head[2], ", ")})
 	}
-	if len(rows) != count {
-		t.Fatalf("%s has %d entries, want %d", page, len(rows), count)
+	if len(rows) != numberedPromises {
+		t.Fatalf("%s has %d entries, want %d", promisesPage, len(rows), numberedPromises)
 	}
 	return rows
 }
 
-// testedPromises returns the entries of promiseTestsFile, which have no conditions.
+// testedPromises returns the entries of promiseTestsFile. Only the named rules have conditions there.
 func testedPromises(t *testing.T) (rows []promise) {
 	t.Helper()
 	for line := range strings.Lines(readFile(t, promiseTestsFile)) {
 		words := strings.Fields(line)
 		switch {
 		case len(words) == 0 || line[0] == '#':
-		case line[0] != '\t':
-			rows = append(rows, promise{rule: strings.TrimSpace(line)})
+		case line[0] != '\t' && line[0] != ' ':
+			row := promise{rule: strings.TrimSpace(line)}
+			if head := ruleHead.FindStringSubmatch(row.rule); head != nil {
+				row.rule, row.conditions = head[1], strings.Split(head[2], ", ")
+			}
+			rows = append(rows, row)
+		case len(rows) > 0 && line[0] == ' ':
+			rows[len(rows)-1].hasText = true
 		case len(rows) == 0 || len(words) < 2:
 			t.Fatalf("%s: want a directory and its tests, below a number or a name: %s", promiseTestsFile, line)
 		default:
@@ -72,20 +80,19 @@ func testedPromises(t *testing.T) (rows []promise) {
 	return rows
 }
 
-// promises returns the documented guarantees and rules in order, each with its conditions and tests.
-// It fails the test unless promiseTestsFile has the same entries in the same order.
+// promises returns the guarantees and then the named rules, each with its conditions and tests.
+// It fails the test unless promiseTestsFile begins with the guarantees of promisesPage, in the same order.
 func promises(t *testing.T) []promise {
 	t.Helper()
-	rows := slices.Concat(documentedPromises(t, promisesPage, numberedPromises), documentedPromises(t, rulesPage, namedPromises))
-	tested := testedPromises(t)
-	for i, row := range rows {
-		if i >= len(tested) || tested[i].rule != row.rule {
-			t.Fatalf("entry %d of %s must have the tests of %q", i+1, promiseTestsFile, row.rule)
-		}
-		rows[i].tests = tested[i].tests
+	rows := testedPromises(t)
+	if want := numberedPromises + namedPromises; len(rows) != want {
+		t.Fatalf("%s has %d entries, want %d", promiseTestsFile, len(rows), want)
 	}
-	if len(tested) > len(rows) {
-		t.Fatalf("%s has the entry %q, which no page has", promiseTestsFile, tested[len(rows)].rule)
+	for i, documented := range documentedPromises(t) {
+		if rows[i].rule != documented.rule {
+			t.Fatalf("entry %d of %s must have the tests of %q", i+1, promiseTestsFile, documented.rule)
+		}
+		rows[i].conditions = documented.conditions
 	}
 	return rows
 }
@@ -96,8 +103,11 @@ func TestEveryRuleIsOnThePage(t *testing.T) {
 		if i < numberedPromises && row.rule != strconv.Itoa(i+1) {
 			t.Errorf("entry %d has the number %q", i+1, row.rule)
 		}
+		if i >= numberedPromises && !row.hasText {
+			t.Errorf("%s has no text", row.rule)
+		}
 		if seen[row.rule] {
-			t.Errorf("%s is on the page twice", row.rule)
+			t.Errorf("%s is listed twice", row.rule)
 		}
 		seen[row.rule] = true
 		if len(row.tests) == 0 {
@@ -109,6 +119,9 @@ func TestEveryRuleIsOnThePage(t *testing.T) {
 func TestEveryPromiseStatesItsCondition(t *testing.T) {
 	known := []string{"always", "acks=all", "idempotent", "durable", "clean", "available", "no late TV1 request"}
 	for _, row := range promises(t) {
+		if len(row.conditions) == 0 {
+			t.Errorf("%s states no condition", row.rule)
+		}
 		for _, condition := range row.conditions {
 			if !slices.Contains(known, condition) || condition == "always" && len(row.conditions) > 1 {
 				t.Errorf("%s has the conditions %q, want always or some of %q", row.rule, row.conditions, known[1:])
