@@ -77,6 +77,7 @@ func topicRank(t kmsg.MetadataResponseTopic) rank { return rankOf(nameOf(t), !t.
 
 // partitionsInUse returns the partitions of unfinished transactions, and then those that members of groups have. It asks the brokers
 // only if m has more partitions than the view shows. Errors are left to the queries of the state, which repeat these requests.
+// No coordinator lists a hanging transaction, so its partition gets no preference.
 func (v *view) partitionsInUse(ctx context.Context, m *kmsg.MetadataResponse) (used []TopicAndPart) {
 	total := 0
 	for _, t := range m.Topics {

@@ -1,4 +1,5 @@
 // Counts the records of the partitions that are shown. A total that the logs and the events do not establish is null.
+// A total can include records that compaction has removed since the console read them.
 import { stores } from './exchanges.js'
 import { recordsIn } from './losses.js'
 import { apiName, partitionName } from './words.js'
