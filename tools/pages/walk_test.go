@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestTheFirstWalk follows the walkthrough at the start of docs/guides/demos/README.md, checks that the console page shows its
+// TestTheFirstWalk follows the steps for the browser in docs/guides/demos/README.md, checks that the console page shows its
 // retry, duplicate and open transaction, and takes its screenshots.
 func TestTheFirstWalk(t *testing.T) {
 	t.Parallel()

@@ -20,6 +20,11 @@ func (c combination) has(variants ...string) bool { return c.is("variant", varia
 
 // A program has one hazard of docs/concepts/how-delivery-goes-wrong.md, or is the repaired twin of such programs. The tests
 // of cmd/oncelog/internal/try/verdict state what oncelog try must find in it.
+//
+// The programs for application-resend, commit-timeout and epoch-bump react to a lost response.
+// Others react only to their client's own timeout, which no run outlasts, so verdicts still name
+// these hazards as not checked. The programs for reused-sequence, transaction-markers and
+// epoch-bump use franz-go like the rest, and imitate bugs of other libraries.
 type program struct {
 	name        string
 	combination string

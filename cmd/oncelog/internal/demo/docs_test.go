@@ -15,22 +15,22 @@ var golden = flag.Bool("golden", false, "rewrite the lists of docs/guides/demos/
 // listed returns the Markdown table that belongs between the two marks of docs/guides/demos/README.md.
 func listed() string {
 	var b strings.Builder
-	b.WriteString("| demo | its question, and what it shows |\n|---|---|\n")
+	b.WriteString("| demo | its question |\n|---|---|\n")
 	for _, d := range All() {
-		fmt.Fprintf(&b, "| `%s` | **%s** %s%s |\n", d.Name, d.Question, d.Summary, requirement(&d))
+		fmt.Fprintf(&b, "| `%s` | %s%s |\n", d.Name, d.Question, requirement(&d))
 	}
 	return b.String()
 }
 
-// requirement returns the sentence about a demo's brokers, with a leading space, or "" if any broker will do.
+// requirement returns the remark about a demo's brokers, with a leading space, or "" if any broker will do.
 func requirement(d *Demo) string {
 	switch {
 	case len(d.Needs.Users) > 0:
-		return " The demo starts its own broker, with users."
+		return " (starts its own broker, with users)"
 	case !d.Anywhere():
-		return fmt.Sprintf(" The demo breaks brokers, and needs %d.", d.Needs.Brokers)
+		return fmt.Sprintf(" (breaks brokers, and needs %d)", d.Needs.Brokers)
 	case d.Needs.Brokers > 1:
-		return fmt.Sprintf(" The demo needs %d brokers.", d.Needs.Brokers)
+		return fmt.Sprintf(" (needs %d brokers)", d.Needs.Brokers)
 	}
 	return ""
 }

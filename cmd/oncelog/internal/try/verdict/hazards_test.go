@@ -47,8 +47,8 @@ func TestAHazardIsNamedUntilARunHasHadItsSituation(t *testing.T) {
 	}
 }
 
-// hazardRows returns the last cell of each row in the manual's list of hazards, by id. It fails the test if a row lacks a
-// harm or a repair, or if an id has two rows.
+// hazardRows returns the column for oncelog try in the manual's list of hazards, by id. It fails the test if a row lacks a
+// description or a repair, or if an id has two rows.
 func hazardRows(t *testing.T) map[string]string {
 	t.Helper()
 	page, err := os.ReadFile("../../../../../docs/concepts/how-delivery-goes-wrong.md")
@@ -56,10 +56,13 @@ func hazardRows(t *testing.T) map[string]string {
 		t.Fatal(err)
 	}
 	rows := map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| (.*) \\|\r?$").FindAllStringSubmatch(string(page), -1) {
-		id, cells := m[1], strings.Split(m[2], " | ")
-		if len(cells) != 3 || slices.Contains(cells, "") || rows[id] != "" {
-			t.Fatalf("%s must have one row with its harm, its repair and what finds it: %q", id, cells)
+	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|(.*)\\|\r?$").FindAllStringSubmatch(string(page), -1) {
+		id, cells := m[1], strings.Split(m[2], "|")
+		for i := range cells {
+			cells[i] = strings.TrimSpace(cells[i])
+		}
+		if len(cells) != 4 || slices.Contains(cells[:3], "") || rows[id] != "" {
+			t.Fatalf("%s must have one row with what goes wrong, its repair and whether oncelog try tests it: %q", id, cells)
 		}
 		rows[id] = cells[2]
 	}
@@ -72,12 +75,9 @@ func TestHazardsAreDocumented(t *testing.T) {
 		t.Errorf("the page has %d hazards, want %d", len(rows), len(hazards))
 	}
 	for _, h := range hazards {
-		want, wrong := "`try` with ", "`try` "+asNotChecked
-		if h.checkedBy == nil {
-			want, wrong = wrong, want
-		}
-		if row := rows[h.id]; !strings.Contains(row, want) || strings.Contains(row, wrong) {
-			t.Errorf("%s is documented as %q, want %q", h.id, row, want)
+		// A cell other than "no" is "yes", or the condition under which a run checks the hazard.
+		if cell, isChecked := rows[h.id], h.checkedBy != nil; cell == "" || (cell != "no") != isChecked {
+			t.Errorf("%s is documented as %q, but checked by a run: %t", h.id, cell, isChecked)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,7 +32,7 @@ var (
 	versionedUpsert = twin{"twin-versioned-upsert", EffectivelyOnce, ""}
 )
 
-// The ways in which a try reports a hazard, in the words of docs/concepts/how-delivery-goes-wrong.md.
+// The ways in which oncelog try reports a hazard.
 const (
 	asLoss       = "finds the loss"
 	asDuplicate  = "finds the duplicate"
@@ -244,41 +243,13 @@ func TestWrongReportsOfHazardsFail(t *testing.T) {
 }
 
 func TestThePublishedHazardsAreTheTestedOnes(t *testing.T) {
-	tested, rows := testedFindings(), hazardRows(t)
-	for id := range tested {
-		if rows[id] == "" {
-			t.Errorf("the page lacks %s", id)
-		}
-	}
-	for id, row := range rows {
-		if published := publishedFindings(row); !slices.Equal(published, tested[id]) {
-			t.Errorf("%s: the page has %q, want %q", id, published, tested[id])
-		}
-	}
+	rows := hazardRows(t)
 	for _, f := range faultyPrograms {
-		if f.report == asNotChecked && (f.id != f.hazard || !strings.Contains(rows[f.hazard], asNotChecked)) {
-			t.Errorf("%s: the page must say that a try %s", f.hazard, asNotChecked)
+		if rows[f.hazard] == "" {
+			t.Errorf("the page lacks %s", f.hazard)
+		}
+		if f.report == asNotChecked && (f.id != f.hazard || rows[f.hazard] != "no") {
+			t.Errorf("%s: the page must say that oncelog try does not test it", f.hazard)
 		}
 	}
-}
-
-// testedFindings returns the distinct causes and conditions that the faulty programs get, by hazard.
-func testedFindings() map[string][]string {
-	findings := map[string][]string{}
-	for _, f := range faultyPrograms {
-		if finding := f.report + ": " + f.id; f.report != asNotChecked && !slices.Contains(findings[f.hazard], finding) {
-			findings[f.hazard] = append(findings[f.hazard], finding)
-		}
-	}
-	return findings
-}
-
-// publishedFindings returns the findings in a row of the page, such as "(finds the loss: `acks`, `gives-up`)".
-func publishedFindings(row string) (findings []string) {
-	for _, m := range regexp.MustCompile("\\(([a-z ]+): (`[^)]+`)\\)").FindAllStringSubmatch(row, -1) {
-		for id := range strings.SplitSeq(m[2], ", ") {
-			findings = append(findings, m[1]+": "+strings.Trim(id, "`"))
-		}
-	}
-	return findings
 }
