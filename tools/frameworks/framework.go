@@ -30,8 +30,6 @@ type framework struct {
 	SafeSource string   `json:"safe_source"`     // the page that recommends it
 	Flags      []string `json:"flags,omitempty"` // additional flags for oncelog try
 
-	// Known holds the conditions that follow from the settings of "default" and "safe", for verdicts that have none stored.
-	Known map[string]conditions.Set `json:"known_conditions,omitempty"`
 	// Caveats holds what a check on Apache Kafka has shown about the verdicts of "default" and "safe", worded as a condition.
 	Caveats map[string]string `json:"caveats,omitempty"`
 

@@ -53,7 +53,7 @@ func TestAnUnfinishedTrySaysSoFar(t *testing.T) {
 func TestAProgramThatStops(t *testing.T) {
 	stops, err := readVerdict([]byte(`{"effects":[{"name":"receipts","stops_run":1}],"tried":[{"what":"first"}]}`))
 	f := framework{Verdicts: []verdict{stops}}
-	if got := f.together(""); err != nil || got.Guarantee != "stops" || got.Takes() != "stops: first" {
+	if got := f.together(""); err != nil || got.Guarantee != "stops" || got.failures.Stops != "first" {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -78,25 +78,34 @@ func TestThePageIsOfTheseVerdicts(t *testing.T) {
 func TestOtherTestsCanContradictEffectivelyOnce(t *testing.T) {
 	for failures, want := range map[string]string{
 		"[clean shutdown](clients.md#clean-shutdown)":                         "**effectively once**",
-		"[consume, transform, produce](clients.md#consume-transform-produce)": "**effectively once only in this try**",
+		"[consume, transform, produce](clients.md#consume-transform-produce)": "**effectively once only in these runs**",
 	} {
-		r := row{framework: &framework{failures: failures}}
-		if got := r.Cell(judged{Guarantee: "effectively once", Tries: 1, finished: true}); got != want {
+		r := row{framework: &framework{failures: failures}, judged: judged{Guarantee: "effectively once"}}
+		if got := r.Cell(); got != want {
 			t.Errorf("if the client broke %s: %s, want %s", failures, got, want)
 		}
 	}
 }
 
-func TestAChangeThatLosesRecordsDoesNotHelp(t *testing.T) {
-	for safe, want := range map[string]bool{"no guarantee": false, "at least once": false, "effectively once": true} {
-		r := row{Default: judged{Guarantee: "at least once"}, Safe: judged{Guarantee: safe}}
-		if r.Helps() != want {
-			t.Errorf("from at least once to %s: helps %t, want %t", safe, r.Helps(), want)
+func TestAnIncompleteVerdictIsNotPublished(t *testing.T) {
+	for name, c := range map[string]struct {
+		verdict
+		rows int
+	}{
+		"complete":           {verdict{Planned: 9, Conditions: &conditions.Set{}}, 1},
+		"so far":             {verdict{Planned: 9, Untried: 1, Conditions: &conditions.Set{}}, 0},
+		"without conditions": {verdict{Planned: 9, Lost: "a", Doubled: "b"}, 0},
+		"dropped":            {verdict{Dropped: true}, 0},
+	} {
+		c.Program = "default"
+		got := tableOf([]*framework{{Default: "./a", Verdicts: []verdict{c.verdict}}})
+		if len(got.Rows) != c.rows || len(got.Again) != 1-c.rows || (len(got.Losers) > 0) != (c.Lost != "") {
+			t.Errorf("%s: %+v, want %d rows", name, got, c.rows)
 		}
 	}
 }
 
-// The section of each verdict names the failures that the results of make interop hold for its client library.
+// The page names the failures that the results of make interop hold for the client library of each row.
 func TestVerdictsCarryTheFailuresOfTheirClient(t *testing.T) {
 	root := filepath.Join("..", "..")
 	all, err := readFrameworks(root)
@@ -115,20 +124,19 @@ func TestVerdictsCarryTheFailuresOfTheirClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range rowsOf(all) {
-		above, _, found := strings.Cut(page, "\n| **["+r.Name+"](")
-		if !found {
-			t.Fatalf("%s has no row", r.Name)
+	for _, r := range tableOf(all).Rows {
+		if !strings.Contains(page, "["+r.Name+"]("+r.Source+") "+r.Version+" | "+r.Client+" |") {
+			t.Fatalf("%s has no row with its library", r.Name)
 		}
-		above = above[strings.LastIndex(above, "\n### "):]
+		line := regexp.MustCompile(`(?m)^- ` + r.Client + ` .*`).FindString(page)
 		for guarantee, anchor := range anchors {
 			cell := regexp.MustCompile(`(?i)/` + r.Client + `-[\d.]+/` + guarantee + `/`)
 			broken := false
 			for name, result := range recorded {
 				broken = broken || result.Broken > 0 && cell.MatchString(name)
 			}
-			if strings.Contains(above, "#"+anchor+")") != broken {
-				t.Errorf("%s: %s broke %s: %t, but its section begins with %q", r.Name, r.Client, guarantee, broken, above)
+			if strings.Contains(line, "#"+anchor+")") != broken {
+				t.Errorf("%s: %s broke %s: %t, but the page says %q", r.Name, r.Client, guarantee, broken, line)
 			}
 		}
 	}

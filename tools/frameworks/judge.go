@@ -18,7 +18,7 @@ import (
 // output is the topic that all programs write to.
 const output = "receipts"
 
-// tryLimit is the time after which a try is dropped. page.md.tmpl and judged.Cell state it.
+// tryLimit is the time after which a try is dropped. judged.summary states it.
 const tryLimit = 10 * time.Minute
 
 // A judge runs oncelog try, and stores its verdicts.
@@ -46,7 +46,7 @@ func (j *judge) judge(ctx context.Context, f *framework, dir, program string) er
 		if err := f.replace(program, found...); err != nil {
 			return err
 		}
-		fmt.Printf("%s, %s, seed %d: %s after %d runs in %d s\n", f.Folder, program, seed, f.together(program).Cell(), v.Runs, v.Seconds)
+		fmt.Printf("%s, %s, seed %d: %s after %d runs in %d s\n", f.Folder, program, seed, f.together(program).summary(), v.Runs, v.Seconds)
 		if err := writePage(j.root); err != nil || v.Dropped || !v.misses(earlier) {
 			return err
 		}

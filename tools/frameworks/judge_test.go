@@ -53,18 +53,22 @@ func judgeAndRead(t *testing.T, j *judge, f *framework, program string, texts ..
 }
 
 func TestThePageIsWrittenAfterEachVerdict(t *testing.T) {
-	j, f := fakeJudge(t, `printf '{"runs":5,"planned":5,"effects":[{"name":"receipts","doubled_run":1}],"tried":[{"what":"%s"}]}' "$*"`)
-	judgeAndRead(t, j, f, "default", "**at least once** (", "--seed 1 -- sh -c exec java -XX:SharedArchiveFile=default.jsa -jar a.jar",
-		"!--budget", "!old kill", "old pause", "budget of one minute", "in other tests, Lib 1.0 broke [idempotence](clients.md#idempotence).")
+	j, f := fakeJudge(t, `printf '{"runs":5,"planned":5,"unchecked_hazards":[],
+		"effects":[{"name":"receipts","lost_run":1}],"tried":[{"what":"%s"}]}' "$*"`)
+	judgeAndRead(t, j, f, "default", "**at most once**", "--seed 1 -- sh -c exec java -XX:SharedArchiveFile=default.jsa -jar a.jar",
+		"!--budget", "!a change", "AGAIN=a", "Lib 1.0 broke [idempotence](clients.md#idempotence).")
 	if got := (selection{soFar: true}).programs(f, "new"); !slices.Equal(got, []string{"safe"}) {
 		t.Errorf("-so-far goes on with %q", got)
 	}
-	judgeAndRead(t, j, f, "safe", "exec ./safe", "!old pause", "!budget of one minute", "| 5 |", "!| 9 |")
+	judgeAndRead(t, j, f, "safe", "exec ./safe", "a change", "!AGAIN=a")
 }
 
 func TestAMissedHarmGetsASecondSeed(t *testing.T) {
 	j, f := fakeJudge(t, `echo '{"runs":5,"planned":6,"untried":1,"effects":[{"name":"receipts"}]}'`)
-	judgeAndRead(t, j, f, "safe", "**effectively once so far**", "| 9 |", "| 10 |")
+	judgeAndRead(t, j, f, "safe", "!**effectively once", "AGAIN=a")
+	if got := f.together("safe"); got.Verdict() != "effectively once so far" || got.Runs != 10 {
+		t.Errorf("after two seeds: %+v", got)
+	}
 	if got := (selection{soFar: true}).programs(f, "new"); !slices.Equal(got, []string{"default"}) {
 		t.Errorf("-so-far goes on with %q", got)
 	}
@@ -73,7 +77,10 @@ func TestAMissedHarmGetsASecondSeed(t *testing.T) {
 func TestALateTryIsDropped(t *testing.T) {
 	j, f := fakeJudge(t, "exec tail -f /dev/null")
 	j.limit = 50 * time.Millisecond
-	judgeAndRead(t, j, f, "safe", "| no verdict: the try did not finish in ten minutes |", "!old pause", "!got no better verdict", "old kill")
+	judgeAndRead(t, j, f, "safe", "!a change", "AGAIN=a")
+	if got := f.together("safe"); !got.dropped || got.Tries > 0 {
+		t.Errorf("the late try left %+v", got)
+	}
 	if got := (selection{}).programs(f, "new"); len(got) > 0 {
 		t.Errorf("%q would be judged again without -again", got)
 	}
@@ -82,7 +89,7 @@ func TestALateTryIsDropped(t *testing.T) {
 func TestAFailedTryKeepsTheVerdict(t *testing.T) {
 	j, f := fakeJudge(t, "echo broken >&2; exit 1")
 	err := j.judge(t.Context(), f, j.root, "safe")
-	if all, failed := readFrameworks(j.root); err == nil || failed != nil || all[0].together("safe").Takes() != "duplicated: old pause" {
+	if all, failed := readFrameworks(j.root); err == nil || failed != nil || all[0].together("safe").failures.Doubled != "old pause" {
 		t.Errorf("the try ended with %v, and left %+v, %v", err, all, failed)
 	}
 }

@@ -6,7 +6,7 @@
 //	framework.go  one framework: its hand-written framework.json, and verdicts.json
 //	build.go      builds its programs, and the class data archives of those in Java
 //	judge.go      waits until the machine is idle, and runs oncelog try on a program
-//	page.go       writes the tables
+//	page.go       writes the table
 package main
 
 import (

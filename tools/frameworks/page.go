@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	_ "embed"
-	"fmt"
 	"slices"
 	"strings"
 	"text/template"
@@ -11,49 +10,30 @@ import (
 	"github.com/oncelog/oncelog/tools/try/conditions"
 )
 
-// page is the first part of docs/results/frameworks.md, without its tables.
+// page is the first part of docs/results/frameworks.md, without its table.
 //
 //go:embed page.md.tmpl
 var page string
 
-// A row is a framework with the verdicts of its two programs.
+// A row is a program of a framework, with its verdict.
 type row struct {
 	*framework
-	Default, Safe judged
+	judged
+	Changed    bool   // it is the program "safe"
+	Conditions string // the text that follows the verdict
 }
 
-// Helps reports whether the framework's safe variant has a stronger delivery guarantee than its default variant.
-// It is also true if the two cannot be compared, because one has no verdict.
-func (r row) Helps() bool {
-	if r.Default.Guarantee == "" || r.Safe.Guarantee == "" {
-		return true
+// Cell returns the verdict as the table shows it. If the client library has broken its guarantee in the other tests of consume,
+// transform, produce, those contradict "effectively once", and the cell says so.
+func (r row) Cell() string {
+	if r.Guarantee == "effectively once" && strings.Contains(r.framework.failures, "#consume-transform-produce") {
+		return "**" + r.Guarantee + " only in these runs**"
 	}
-	worstFirst := []string{"no guarantee", "stops", "at most once", "at least once", "differs", "effectively once"}
-	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
+	return "**" + r.Guarantee + "**"
 }
 
-// Conditions returns the text that follows the verdict of a program ("default" or "safe").
-func (r row) Conditions(program string) string {
-	var tries []*conditions.Set
-	for _, v := range r.Verdicts {
-		if v.Program == program {
-			tries = append(tries, v.Conditions)
-		}
-	}
-	if r.together(program).Tries == 0 {
-		return ""
-	}
-	return conditions.Describe(tries, r.Known[program], r.Caveats[program])
-}
-
-// Cell returns the cell of j. If the client library has broken its guarantee in the other tests of consume, transform, produce,
-// those contradict "effectively once", and the cell says so.
-func (r row) Cell(j judged) string {
-	if j.Guarantee == "effectively once" && strings.Contains(r.failures, "#consume-transform-produce") {
-		return "**" + j.Verdict() + " only in this try**"
-	}
-	return j.Cell()
-}
+// Lost returns the failure that made the program lose records, or "".
+func (r row) Lost() string { return r.judged.failures.Lost }
 
 // judged combines all verdicts on one program: a failure that happened once can happen.
 type judged struct {
@@ -64,11 +44,11 @@ type judged struct {
 	dropped     bool // one of them did not finish in time
 }
 
-// Cell returns the verdict as the table shows it, or why there is none.
-func (j judged) Cell() string {
+// summary returns the verdict, or why there is none.
+func (j judged) summary() string {
 	switch {
 	case j.Tries > 0:
-		return "**" + j.Verdict() + "**"
+		return j.Verdict()
 	case j.dropped:
 		return "no verdict: the try did not finish in ten minutes"
 	}
@@ -104,52 +84,68 @@ func writePage(root string) error {
 	return writeFile(conditions.PagePath(root), []byte(text+conditions.PatternsMarker+patterns))
 }
 
-// A table holds the rows of the page.
-type table []row
-
-// HasShortTries reports whether a verdict says "so far" because its tries had a budget of one minute, and no planned failures.
-func (rows table) HasShortTries() bool {
-	return slices.ContainsFunc(rows, func(r row) bool {
-		return slices.ContainsFunc(r.Verdicts, func(v verdict) bool { return v.Planned == 0 && !v.Dropped && r.together(v.Program).isSoFar() })
-	})
+// A table is the content of the page.
+type table struct {
+	Rows     []row
+	Failures []string // of the client libraries of Rows, each once
+	Again    []string // the directories of the frameworks that lack a row for one of their programs
+	Losers   []string // the names of those programs without a row that have lost records
 }
 
-// A section holds the frameworks that are built on one client library.
-type section struct {
-	Client   string
-	Failures string // of Client, which are a condition of all verdicts in the section
-	Rows     table
-}
-
-// Sections groups the rows by their client library, in the order in which the libraries first occur.
-func (rows table) Sections() (all []section) {
-	for _, r := range rows {
-		i := slices.IndexFunc(all, func(s section) bool { return s.Client == r.Client })
-		if i < 0 {
-			i, all = len(all), append(all, section{Client: r.Client, Failures: r.framework.failures})
-		}
-		all[i].Rows = append(all[i].Rows, r)
-	}
-	return all
-}
-
-// rowsOf returns a table row for each framework that has verdicts.
-func rowsOf(all []*framework) (rows table) {
+// tableOf returns a row for each program whose verdict is complete. A verdict is incomplete if it says "so far", or if it has no
+// conditions: then its plan had no input from transactions, and lacked several other failures.
+func tableOf(all []*framework) (t table) {
 	for _, f := range all {
-		if len(f.Verdicts) > 0 {
-			rows = append(rows, row{f, f.together("default"), f.together("safe")})
+		for _, program := range programs {
+			var tries []*conditions.Set
+			for _, v := range f.Verdicts {
+				if v.Program == program && v.Conditions != nil {
+					tries = append(tries, v.Conditions)
+				}
+			}
+			j := f.together(program)
+			switch {
+			case len(tries) > 0 && !j.isSoFar():
+				t.Rows = append(t.Rows, row{f, j, program == "safe", conditions.Describe(tries, f.Caveats[program])})
+				if f.failures != "" && !slices.Contains(t.Failures, f.failures) {
+					t.Failures = append(t.Failures, f.failures)
+				}
+			case f.line(program) != "":
+				t.leaveOut(f, program, j)
+			}
 		}
 	}
-	return rows
+	return t
+}
+
+// leaveOut notes that a program of f, whose verdict is j, has no row.
+func (t *table) leaveOut(f *framework, program string, j judged) {
+	if !slices.Contains(t.Again, f.Folder) {
+		t.Again = append(t.Again, f.Folder)
+	}
+	if j.failures.Lost == "" {
+		return
+	}
+	name := f.Name
+	if program == "safe" {
+		name += " (changed)"
+	}
+	t.Losers = append(t.Losers, name)
+}
+
+var functions = template.FuncMap{
+	"join":    strings.Join,
+	"list":    conditions.ListOf,
+	"library": func(failures string) string { return strings.TrimPrefix(failures, "in other tests, ") },
 }
 
 func render(all []*framework) (string, error) {
-	t, err := template.New("page").Parse(page)
+	t, err := template.New("page").Funcs(functions).Parse(page)
 	if err != nil {
 		return "", err
 	}
 	var text strings.Builder
-	err = t.Execute(&text, rowsOf(all))
+	err = t.Execute(&text, tableOf(all))
 	return text.String(), err
 }
 
@@ -194,17 +190,4 @@ func guaranteeOf(v verdict) string {
 		return "differs"
 	}
 	return "effectively once"
-}
-
-// Takes lists the failures that made the program lose or duplicate records, stop, or change a value, separated by <br>.
-func (j judged) Takes() string {
-	var all []string
-	for _, harm := range []struct{ what, failure string }{
-		{"lost", j.failures.Lost}, {"duplicated", j.failures.Doubled}, {"stops", j.failures.Stops}, {"differs", j.failures.Differs},
-	} {
-		if harm.failure != "" {
-			all = append(all, fmt.Sprintf("%s: %s", harm.what, harm.failure))
-		}
-	}
-	return strings.Join(all, "<br>")
 }

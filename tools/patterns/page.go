@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"os"
@@ -15,7 +16,7 @@ import (
 //go:embed page.md.tmpl
 var pageTemplate string
 
-// A section is a table of the page.
+// A section is a part of the page's table.
 type section struct {
 	Title string
 	Rows  []row
@@ -24,10 +25,9 @@ type section struct {
 // A row is a pattern with what its verdicts have shown.
 type row struct {
 	pattern
-	Verdict     string
-	Conditions  string
-	Failures    string // that show the verdict
-	Seeds, Runs int
+	Verdict    string // empty if the pattern has none to publish
+	Conditions string
+	Lost       string // the failure that lost records
 }
 
 // writePage writes the second part of docs/results/frameworks.md.
@@ -72,22 +72,18 @@ func render(root string, stored verdicts) (string, error) {
 	return text.String(), err
 }
 
-// newRow combines the results of oncelog try for the example program p, which all agree, into a row of the page.
+// newRow combines the results of oncelog try for the example program p, which all agree, into a row of the page. It leaves out
+// a result without conditions, because its plan lacked too many failures.
 func newRow(p pattern, all []verdict) row {
-	r := row{pattern: p, Seeds: len(all)}
-	var failures []string
+	r := row{pattern: p}
 	var tries []*conditions.Set
 	for _, v := range all {
-		tries = append(tries, v.Conditions)
-		r.Verdict = v.Verdict
-		r.Runs += v.Runs
-		for _, harm := range [][2]string{{"lost: ", v.Lost}, {"duplicated: ", v.Doubled}, {"", v.Stops}} {
-			if harm[1] != "" {
-				failures = append(failures, harm[0]+harm[1])
-			}
+		if v.Conditions == nil {
+			continue
 		}
+		tries = append(tries, v.Conditions)
+		r.Verdict, r.Lost = v.Verdict, cmp.Or(r.Lost, v.Lost)
 	}
-	r.Conditions = conditions.Describe(tries, conditions.Set{Settings: p.known})
-	r.Failures = strings.Join(failures, "<br>")
+	r.Conditions = conditions.Describe(tries)
 	return r
 }

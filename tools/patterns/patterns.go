@@ -18,7 +18,7 @@ const safeSeeds = 3
 // A pattern is a program of examples/patterns with its argument.
 type pattern struct {
 	Name    string
-	Section string // the heading on the page
+	Section string // the heading in the page's table
 	What    string
 	File    string
 	Arg     string
@@ -27,7 +27,6 @@ type pattern struct {
 	table   string // whose rows are the results
 	sql     bool   // it uses the database although its results are in a topic
 	redis   bool
-	known   []string // the conditions that follow from its settings, for verdicts that have none stored
 }
 
 const (
@@ -84,7 +83,7 @@ var patterns = []pattern{
 	{Name: "unchecked", Section: receipts, What: "`flush`, without a look at the result",
 		File: "unchecked.py", truth: none, flags: toTopic},
 	{Name: "transaction-ignore", Section: receipts, What: "a transaction that stays open during a rebalance",
-		File: "transaction.py", Arg: "ignore", truth: atLeastOnce, flags: toTopic, known: []string{"tv1"}},
+		File: "transaction.py", Arg: "ignore", truth: atLeastOnce, flags: toTopic},
 	{Name: "transaction-revoke", Section: receipts, What: "a transaction that ends when partitions are revoked",
-		File: "transaction.py", Arg: "revoke", truth: effectivelyOnce, flags: toTopic, known: []string{"tv1"}},
+		File: "transaction.py", Arg: "revoke", truth: effectivelyOnce, flags: toTopic},
 }

@@ -42,14 +42,14 @@ func parseClients(page string) (map[string]string, error) {
 		}
 		name, _, _ := strings.Cut(cells[0], " ")
 		if clients[name] = ""; len(broken) > 0 {
-			clients[name] = fmt.Sprintf("in other tests, %s broke %s", cells[0], listOf(broken))
+			clients[name] = fmt.Sprintf("in other tests, %s broke %s", cells[0], ListOf(broken))
 		}
 	}
 	return clients, nil
 }
 
-// listOf joins words as in "a, b and c". There must be at least one.
-func listOf(words []string) string {
+// ListOf joins words as in "a, b and c". There must be at least one.
+func ListOf(words []string) string {
 	last := len(words) - 1
 	if last == 0 {
 		return words[0]

@@ -59,13 +59,10 @@ var transactions = [][2]string{
 }
 
 // Describe returns the conditions of all tries of a program, in parentheses after a space, or "" if there are none.
-// If each try is nil, it describes known, the conditions that follow from the program's settings. Those of others that are
-// not empty come last.
-func Describe(tries []*Set, known Set, others ...string) string {
-	var all, last []string
-	if tries = slices.DeleteFunc(slices.Clone(tries), func(s *Set) bool { return s == nil }); len(tries) == 0 {
-		tries, last = []*Set{&known}, []string{"fewer failures tried"}
-	}
+// It ignores the tries that are nil. Those of others that are not empty come last.
+func Describe(tries []*Set, others ...string) string {
+	var all []string
+	tries = slices.DeleteFunc(slices.Clone(tries), func(s *Set) bool { return s == nil })
 	some := func(is func(*Set) bool) bool { return slices.ContainsFunc(tries, is) }
 	if some(func(s *Set) bool { return s.OnlyLongOutages }) && !some(func(s *Set) bool { return s.Loses && !s.OnlyLongOutages }) {
 		all = append(all, "loses only in long outages")
@@ -83,7 +80,7 @@ func Describe(tries []*Set, known Set, others ...string) string {
 			break
 		}
 	}
-	if all = slices.DeleteFunc(slices.Concat(all, last, others), func(text string) bool { return text == "" }); len(all) == 0 {
+	if all = slices.DeleteFunc(slices.Concat(all, others), func(text string) bool { return text == "" }); len(all) == 0 {
 		return ""
 	}
 	return " (" + strings.Join(all, "; ") + ")"

@@ -10,8 +10,7 @@ func TestTheWorstTryDecides(t *testing.T) {
 			"transactional_input": {"outcome": "broken", "aborted": ["a"]}}`
 	)
 	for want, results := range map[string][]string{
-		"":                             {current + `"effects": [{}]}`},
-		" (TV1; fewer failures tried)": {`{"effects": [{}]}`},
+		"": {current + `"effects": [{}]}`, `{"effects": [{}]}`},
 		" (loses only in long outages; skips aborted input)": {long},
 		" (`acks=1`; processes aborted input)":               {long, weak, weak},
 	} {
@@ -23,7 +22,7 @@ func TestTheWorstTryDecides(t *testing.T) {
 			}
 			tries = append(tries, s)
 		}
-		if got := Describe(tries, Set{Settings: []string{"tv1"}}); got != want {
+		if got := Describe(tries); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
