@@ -1,6 +1,10 @@
 // Package library recognizes a program's Kafka library or framework, and has its words for the changes that oncelog try and
 // oncelog why advise.
 //
+// A library is recognized by its software name, or else by its default client id or assignor. The
+// requests alone do not identify kafka-go's Writer, a client id that several libraries share, or
+// most clients that have failed to connect. These files make up the package:
+//
 //	libraries.go  the table: the signs of each library, and its words for each remedy
 //	settings.go   the libraries' names for Kafka's settings
 //	reword.go     puts advice that uses Kafka's names into these words

@@ -104,6 +104,9 @@ func (a *attempt) compare(writes []*write, p places) {
 }
 
 // trace sets the fate of a dropped or rejected batch. equal has the records by their digests, and similar by those without headers.
+//
+// It recognizes a batch by its first 128 records, and checks only the first of several large
+// batches in a dropped request.
 func (a *attempt) trace(h *history.History, writes []*write, equal, similar places) {
 	unread := func(w *write) bool { return a.mayBeIn(w) && (a.Records == nil || !w.isRead()) }
 	isRetry := func(w *write) bool {

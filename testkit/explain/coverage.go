@@ -80,6 +80,8 @@ func (c *coverage) compareOutcomes() {
 
 // compareAborted finds input that an aborted transaction covered, and that the group has passed without fetching it again.
 // commits holds the group's commits that took effect.
+//
+// It misses an offset that is committed before its transaction begins.
 func (c *coverage) compareAborted(commits []*history.Commit) {
 	settled := int64(-1)        // earlier offsets have committed results, or are reported already
 	var unsent *history.Event   // the newest commit of results without offsets, after which the input begins at an unknown offset
@@ -166,6 +168,10 @@ func (c *coverage) endOfInput(t *history.Transaction) int64 {
 
 // inputOf returns the end of the input of the aborted transaction t, which begins at first, and the first of the later commits that
 // passes it. passed is nil if there is none, or if a transaction has made up for t by covering exactly the same input.
+//
+// Such a transaction counts as a retry of t. If t was aborted before it sent offsets, its
+// input is a guess: the finding can then name too many records, or miss a skip by a consumer that
+// also reads other partitions.
 func (c *coverage) inputOf(t *history.Transaction, first int64, later []*history.Commit) (end int64, passed *history.Commit) {
 	end = c.endOfInput(t)
 	if passed = history.First(later, func(one *history.Commit) bool { return one.Offset > first && one.Offset >= end }); passed == nil {

@@ -98,6 +98,9 @@ func (a *Audit) lacks(t *history.Transaction, one *attempt) Cause {
 
 // lateEnd returns a cause and its evidence if the EndTxn that ended t seems to be that of an earlier transaction. Under TV1,
 // both have the same epoch, so the coordinator cannot tell them apart.
+//
+// It finds a late request only if a fault rule has delayed it, or if the producer's next request is
+// rejected.
 func lateEnd(t *history.Transaction) (cause Cause, evidence []*history.Event) {
 	if !t.EndedByClient() || t.Previous == nil || !t.End.SameEpoch(t.Previous.Begin) {
 		return "", nil

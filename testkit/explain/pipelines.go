@@ -29,6 +29,8 @@ func resultsOf(t *history.Transaction) (most int64) {
 
 // hasExtraResults reports whether the transaction of c has committed more results than its offsets cover, unless most other
 // transactions with this input have too: a program may write several results for one record.
+//
+// In such a program, an offset that is too low can be missed.
 func (p *readership) hasExtraResults(c *history.Commit) bool {
 	hasResults := func(t *history.Transaction) bool { return t != nil && t.Committed && len(t.Batches) > 0 }
 	if t := c.Transaction; !hasResults(t) || resultsOf(t) <= t.Distance {
@@ -60,6 +62,8 @@ func (p *readership) fanOut(group string) int64 {
 // workOf returns the ended transactions whose input a group may read here: those of the transactional ids that send its offsets.
 // A producer that never sends offsets counts if it writes to other topics, and has the client id of a consumer: that of a commit,
 // or one of fetchers. A client id with which another producer sends offsets is shared by several programs, and shows nothing.
+//
+// The link by client id is wrong if unrelated programs share that id.
 func (p *readership) workOf(group string, fetchers ...string) (found []*history.Transaction) {
 	ids, clients := map[string]bool{}, map[string]bool{}
 	for _, client := range fetchers {

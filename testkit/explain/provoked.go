@@ -63,6 +63,9 @@ var failedConnections = []string{
 }
 
 // isProvoked reports whether the command of e has the problem of e with a healthy broker too. c has seen e.
+//
+// A real problem can look like a provoked one, and is then hidden: a timeout, a fenced producer, a
+// wrong sequence number, an invalid request of the suite, or a missing leader just after an outage.
 func isProvoked(c *history.Checkers, e *event.Event) bool {
 	isSuite := history.CheckerOf(e) == checkers.Suite
 	code := kerr.TypedErrorForCode(cmp.Or(e.RealCode, e.Code))
@@ -98,6 +101,9 @@ func isDenial(e *event.Event, code *kerr.Error) bool {
 
 // isProvokedFailure reports whether a case of the suite provokes the failed connection or login e. A run with a wrong or missing
 // login has the same events as the cases for these mistakes, but it ends before any case.
+//
+// So such a run is hidden for 3 s after the cases of another run, and the failed login of a case
+// that runs first can be shown.
 func isProvokedFailure(c *history.Checkers, e *event.Event) bool {
 	switch api := kmsg.Key(e.API); e.Action {
 	case connfail.Login:

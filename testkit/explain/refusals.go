@@ -89,6 +89,8 @@ func retried(r *history.Rejection) bool {
 }
 
 // explainRefusal returns the cause, the advice and the related events for a rejection.
+//
+// If a batch gets the error of an earlier one, the cause may no longer apply.
 func explainRefusal(h *history.History, r *history.Rejection) Explanation {
 	p := past{h: h, e: r}
 	x := Explanation{Problem: Refused, Refused: new(*r.Event.Event), Error: r.CodeName(), rejection: r}

@@ -224,6 +224,9 @@ func (p *readership) isAbortForRebalance(r *readers.Range, end *history.Event) b
 }
 
 // rejectedCommit returns the newest rejection of a commit of the consumer of f.Before, unless a later commit has made up for it.
+//
+// A commit that has timed out and was stored later counts as stored, unless the coordinator has
+// changed meanwhile.
 func (p *readership) rejectedCommit(f readers.Finding) *history.Rejection {
 	before := f.Before
 	rejections := between(p.history.Group(before.Group).Rejections, before.SentAt(f.First).From, f)

@@ -14,6 +14,9 @@ A cell is one combination of:
   response that is 2 s late.
 - Produce, the offset commit or EndTxn, for a single order, or for the first, second or
   last of three.
+
+A service that commits while its write is still delayed can fail the test, although the
+record arrives later.
 """
 
 import argparse

@@ -1,6 +1,7 @@
 #!/bin/bash
 # run.sh [FLAG...]: checks with real clients that oncelog wait is never early, and that consumers survive resets. waits.py --help lists
 # the flags. Needs python3, java and mvn; the clients are those of tools/interop, and go into its cache.
+# On three brokers, confluent-kafka's KIP-848 consumer can rejoin too late after a reset, and then gets a note.
 # run.sh faults [FLAG...]: checks the documented fault test against the log instead; see faults.py.
 set -euo pipefail
 script=waits.py

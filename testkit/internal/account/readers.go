@@ -290,6 +290,8 @@ func (all intervals) within(first, end int64) (found intervals) {
 }
 
 // sentText returns a phrase such as "was sent 3 records of orders".
+//
+// It counts offsets instead if some of them may hold no record, as in a compacted topic.
 func (p *period) sentText(r *reading) string {
 	var sent, none, unknown []string
 	for _, topic := range slices.Sorted(maps.Keys(r.topics)) {

@@ -27,6 +27,9 @@ var strictBehaviors = []struct{ state, name string }{
 
 // StrictLines returns one to three printable lines on what the strict mode has done to clients since a time, which may be zero.
 // Like an account, they do not reach back beyond the last reset or clear.
+//
+// The lines miss a member of a share group that waits for late markers, and leave out the reads of
+// oncelog's own tools.
 func StrictLines(h *history.History, since time.Time) []string {
 	const guide, didNothing = ": " + strictmode.Guide, "The strict mode was on, but changed no response and made no client wait"
 	if h.IsEmpty() {

@@ -160,6 +160,9 @@ func (f *facts) loopIn(p progress.Place) *Loop {
 // isCommitOverdue reports whether seeks, whose times are given, have gone on for so long that a timer would have committed. Until then,
 // they may be those of a consumer that pauses its partitions for each job. The time counts from the first seek, because the first job can
 // be long. If the history has lost that seek, it counts from the group's last progress or rebalance.
+//
+// So a consumer that pauses for each job can be called stuck: if it commits less often than that
+// timer, or if it gets a burst after being idle and the history has overflowed.
 func (f *facts) isCommitOverdue(seeks []int64, lacksFirst bool) bool {
 	if len(seeks) == 0 {
 		return false

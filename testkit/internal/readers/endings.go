@@ -92,6 +92,8 @@ type conduct struct {
 }
 
 // kindOfLeave distinguishes a program that stops from a client that leaves because its program does not poll.
+//
+// A slow member that has just committed looks like one that has stopped cleanly.
 func kindOfLeave(g *history.Group, leave *history.Event, c conduct) EndingKind {
 	switch {
 	case ReportsPollTimeout(leave.Event):
@@ -234,6 +236,8 @@ func (r *Range) kindOfJump() EndingKind {
 }
 
 // kindOfClose returns the ending of a consumer that has closed its connections by the time until, and otherwise ifConnected.
+//
+// A static member does not leave when it is closed, so it can look like one that has crashed.
 func (r *Range) kindOfClose(until int64, ifConnected EndingKind) EndingKind {
 	isClosed := func(closed int64) bool { return closed != 0 && closed <= until }
 	switch {

@@ -187,6 +187,9 @@ func (r *Reader) Repeats() (found []Finding) {
 
 // Skips returns the offsets that the reader has passed, and was not sent. The history must be complete. Without a
 // group, only jumps on one connection count.
+//
+// A skip shows only when the reader has fetched a later offset, and can include markers and aborted
+// records.
 func (r *Reader) Skips() (found []Finding) {
 	if len(r.Ranges) == 0 {
 		return nil
@@ -210,6 +213,8 @@ func (r *Reader) Skips() (found []Finding) {
 
 // Passed returns the offsets that a group was sent, and was not sent again although its next consumer found no committed offset.
 // A consumer that seeks before it is sent anything keeps its offsets elsewhere.
+//
+// The program may still have processed them.
 func (r *Reader) Passed() (found []Finding) {
 	for i := 1; i < len(r.Ranges); i++ {
 		before, after := r.Ranges[i-1], r.Ranges[i]

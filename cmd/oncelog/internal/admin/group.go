@@ -41,7 +41,9 @@ type LagRow struct {
 	MemberEpoch int32  `json:"member_epoch"` // epoch of the member that owns the partition
 	MovesTo     string `json:"moves_to"`     // client id of the member that gets the partition once the owner has released it
 
-	InFlight *inFlight `json:"in_flight,omitempty"` // of a share group, if a console shows it
+	// InFlight has the current state of a share group, if a console shows it. The committed offset
+	// and the lag of this row come from DescribeShareGroupOffsets, and can be out of date, or -1.
+	InFlight *inFlight `json:"in_flight,omitempty"`
 
 	DeadLetterTopic   string `json:"dead_letter_topic,omitempty"`   // of a share group
 	DeadLetterProblem string `json:"dead_letter_problem,omitempty"` // why that topic cannot receive records

@@ -96,6 +96,8 @@ func (s *session) tryDuplicateEvent(ctx context.Context, dir string, n int) (*ve
 }
 
 // playDuplicates runs the program with copies of input records, and stores in r how its results deviate from the usual ones.
+//
+// A program that commits a record before it works on it can hang at the last copy unnoticed.
 func (t *trial) playDuplicates(ctx context.Context, r *verdict.Run) error {
 	if err := t.prepare(ctx); err != nil {
 		return err

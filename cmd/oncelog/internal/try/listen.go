@@ -15,6 +15,9 @@ import (
 
 // A forwarder serves a program that has a fixed broker address. It passes each new connection to the proxy of the
 // newest instance. The brokers' metadata names that proxy, so the instance's other connections go there directly.
+//
+// A new connection of an old instance therefore counts as one of the newest, which can give a wrong
+// cause.
 type forwarder struct {
 	listeners []net.Listener
 	target    atomic.Pointer[string] // nil before the first run

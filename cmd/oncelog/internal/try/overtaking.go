@@ -68,6 +68,9 @@ func (t *trial) awaitPassingCommit(ctx context.Context, p *program, o *overtakin
 // further writes, so that the outcome does not depend on a race between the retry and the commit.
 //
 // A write names only the key of its record. So it counts the writes of each key, and compares that with the baseline run.
+// A later record with the same key can therefore hide the rejected one, and results that name no
+// input record are not followed. The verdict does not name these gaps.
+//
 // The mutex of traffic guards its state.
 type overtaking struct {
 	traffic *traffic

@@ -17,6 +17,8 @@ import (
 // afterQuiet returns the end of the input that a restart after a quiet spell holds back. Its first record is one that has a result,
 // and it has a record for the next instance if that is possible. If only the first input record has a result, it returns nil.
 // A record without a result could not be duplicated. All later records are held back too, so the input keeps its order.
+//
+// Only that record is at stake, so the run shows nothing for an output to which it does not go.
 func afterQuiet(input []*kgo.Record, hasResult map[int]bool) []*kgo.Record {
 	last := len(input) - 1
 	for i := last - 1; i > 0; i-- {

@@ -105,6 +105,9 @@ func (e *Observation) resentAfterRejection(first, last *story.Line) bool {
 
 // sentFromDatabase reports whether the Produce request last came from another instance than first, and that instance had used
 // a database, but had not yet fetched the record key. So no offset has caused the duplicate.
+//
+// If the restarted instance fetches the record before it sends the row again, the offset is blamed
+// wrongly.
 func (e *Observation) sentFromDatabase(key string, first, last *story.Line) bool {
 	isEarlier := func(l *story.Line) bool {
 		return l.Program == last.Program && l.AnsweredMs > 0 && l.AnsweredMs <= last.Ms

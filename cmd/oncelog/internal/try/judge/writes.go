@@ -61,6 +61,8 @@ func (e *Observation) SkippedWrites() (keys []string) {
 // HiddenLosses finds committed records that lack their writes, and returns the key of one for each output that cannot show the loss.
 // That happens if the record changes nothing, or if a later record overwrites its change.
 // They do not count as lost, because a program may rightly skip an update that is out of date.
+//
+// It needs a visible write for each record, so it finds nothing with batches, TLS, files or SQLite.
 func (e *Observation) HiddenLosses() map[string]string {
 	hidden := map[string]string{}
 	for _, key := range slices.Backward(e.SkippedWrites()) {

@@ -21,12 +21,12 @@ type MissingEvidence struct {
 
 // The ids of missing evidence.
 const (
-	shortened        = "shortened"
-	writesAtShutdown = "writes-at-shutdown"
-	workNotHit       = "work-not-hit"
-	oldResults       = "old-results"
-	hiddenLoss       = "hidden-loss"
-	stillClaimed     = "still-claimed"
+	shortened        = "shortened"          // the try ended before a failure that would show it
+	writesAtShutdown = "writes-at-shutdown" // the program kept its results in memory until its end
+	workNotHit       = "work-not-hit"       // no failure came at the right moment
+	oldResults       = "old-results"        // a result of an earlier run would hide a loss
+	hiddenLoss       = "hidden-loss"        // a record was committed without its write, and no row shows it
+	stillClaimed     = "still-claimed"      // unsent rows of an outbox may only be waiting for a lease
 )
 
 // String returns what is missing, and what to change, in sentences.
@@ -140,6 +140,10 @@ type risk struct {
 }
 
 // risks returns the situations that each output must have been in before a loss and a duplicate are ruled out.
+//
+// For a duplicate, a crash must come between a record's write and its commit. For a loss, it must
+// come before the write is done, or directly after a commit. A producer that cannot be restarted
+// needs a lost response and a failed write instead.
 func (r *Result) risks() []risk {
 	if !plan.Restartable(nil, &r.Learned, &r.Settings) {
 		return []risk{
