@@ -105,8 +105,11 @@ func (c largeInput) check(t *testing.T, source, broker string) {
 		err = errors.Join(err, os.Symlink("/dev/stdin", name))
 	} else {
 		file, failed := os.Create(name)
+		if failed != nil {
+			t.Fatal(failed)
+		}
 		defer file.Close()
-		cmd.Stdin, err = file, errors.Join(err, failed, file.Truncate(5<<30))
+		cmd.Stdin, err = file, errors.Join(err, file.Truncate(5<<30))
 	}
 	var errOut bytes.Buffer
 	cmd.Stderr = &errOut
