@@ -128,8 +128,11 @@ func (r Report) NotRun() int {
 	return len(r.ids(func(one Result) bool { return one.NotRun }))
 }
 
-// OK reports whether no case failed and no case that was expected to fail passed.
-func (r Report) OK() bool { return r.Count(Fail) == 0 && r.Count(UnexpectedPass) == 0 }
+// OK reports whether no case failed, no case that was expected to fail passed, and the broker did not
+// return from a crash without any data.
+func (r Report) OK() bool {
+	return r.Count(Fail) == 0 && r.Count(UnexpectedPass) == 0 && !slices.ContainsFunc(r.Results, Result.skippedForNoData)
+}
 
 // ids returns the ids of the results for which with returns true.
 func (r Report) ids(with func(Result) bool) (ids []string) {

@@ -187,6 +187,13 @@ func TestLossOfAllDataIsWorseThanAnEarlierResult(t *testing.T) {
 	empty.wantExit(t, cli.ExitIncomplete, ids...)
 }
 
+func TestLossOfAllDataIsNoSuccessBesidePassedCases(t *testing.T) {
+	r := disruptedRun{restart: crashing((*brokertest.Cluster).Wipe)}.wantExit(t, cli.ExitIncomplete, "txn/empty/1", "crash/offset/1")
+	if r.OK() || r.Count(conformance.Pass) != 1 {
+		t.Errorf("OK is %v with %s, want false with one passed case", r.OK(), r.Summary())
+	}
+}
+
 func TestSkipForALateCrashIsNotWorse(t *testing.T) {
 	passed := disruptedRun{restart: crashing()}.wantExit(t, cli.ExitOK, "crash/timeout")
 	late := disruptedRun{baseline: &passed, restart: func(ctx context.Context, c *brokertest.Cluster) error {
