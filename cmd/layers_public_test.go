@@ -11,7 +11,7 @@ import (
 )
 
 // importablePackages lists the packages outside cmd that other modules can import. Only those in
-// docs/reference/go.md are meant for users; the others are shared between top-level directories.
+// docs/guides/go.md are meant for users; the others are shared between top-level directories.
 var importablePackages = strings.Fields(`
 	protocol protocol/acl protocol/connfail protocol/event protocol/logfetch protocol/memnet protocol/record
 	log log/compare log/vfs

@@ -1,7 +1,7 @@
 // Package log stores one partition on one disk: Kafka's segment files, the Raft sidecar files beside them, producer
 // state, leader epochs and the index of aborted transactions.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // It treats Raft indexes and terms as plain numbers. It contains no networking and no consensus: callers pass in which
 // entries are committed.

@@ -2,7 +2,7 @@
 // and the group's Raft log is the partition's own log. A group with several members runs hashicorp/raft. An only member
 // writes the same files without it.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // It guarantees that a batch acknowledged with acks=all is in the log exactly once, at the offset returned to the
 // producer, on a majority of the replicas. The package reads only the headers of record batches. It exports no type of

@@ -1,7 +1,7 @@
 // Package txn is the transaction coordinator. It tracks which producer may write under a transactional id, which
 // partitions belong to its transaction, and how the transaction ends.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // It holds, for each partition of __transaction_state that this node leads, the state of every transactional id. Each
 // state change is a record in Kafka's own format, and is committed before the client gets its response. The one

@@ -3,7 +3,7 @@
 // decision logic for groups of the new protocol and for share groups; the files share*.go contain the code specific to
 // share groups.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // Each partition of __consumer_offsets that this node leads is a shard: its state is the content of the log up to the
 // high watermark, stored in Kafka's own format. Membership changes since the last stable generation are kept only in

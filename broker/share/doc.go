@@ -1,7 +1,7 @@
 // Package share implements the partition leader's side of share groups (KIP-932): it delivers records to the members of
 // a group and manages their acquisition locks.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // It guarantees that a record is acquired by one member at a time, and that an acknowledgement is stored before it
 // takes effect. It does not check group membership: any client that fetches gets records, as in Kafka. Package delivery

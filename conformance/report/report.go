@@ -1,7 +1,7 @@
 // Package report formats the results of the conformance suite for machines (JSON, which it also reads, and JUnit) and
 // for people (Markdown, one HTML page), and compares two runs.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // It works only on reports and never contacts a broker.
 package report

@@ -1,6 +1,6 @@
 // Package schemas tests whether a schema registry responds like Confluent's.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // Its rules cover what serializers and build tools rely on. Each names its source: the API reference, or a class of
 // Confluent's registry 8.3.1. They are in rules.go, and those for each schema type are in levels.go.

@@ -1,7 +1,7 @@
 // Package verify puts a Kafka-compatible broker under client load, records the clients' requests and results as a
 // history of events, and checks the history for anomalies.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // Checking is a pure function: a saved history can be checked again, and hand-edited histories prove that each check
 // detects its fault. Anomalies have Jepsen's names where the meaning is the same. The package knows nothing about the

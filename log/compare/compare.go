@@ -1,6 +1,6 @@
 // Package compare compares the replicas of a partition with each other. It reads the logs of stopped brokers.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // Above the boundaries, rows and batches must be equal byte for byte up to the newest entry that two replicas share.
 // Below them, each replica compacts independently. There, an offset that two replicas hold must hold the same record,

@@ -1,7 +1,7 @@
 // Package connfail describes why a client cannot use its connection: TLS, the login, a version or a limit. Most of these failures
 // have no error code, so the client sees only a closed connection. The broker and the proxy report them in the same words.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 package connfail
 
 import (

@@ -1,7 +1,7 @@
 // Package logfetch contains code shared by all readers of raw batches: Fetch requests without a session, the rule
 // by which a read_committed response marks batches as aborted, and the conversion of a batch to records.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 package logfetch
 
 import (

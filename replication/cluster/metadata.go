@@ -1,7 +1,7 @@
 // Package cluster maintains the metadata of the cluster: brokers, topics and their partitions, configurations, features
 // and blocks of producer ids.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // The metadata is a partition of its own, __cluster_metadata-0, whose records are commands. A change is decided by a
 // pure function on the newest image, is appended, and takes effect once it is committed and applied. Every node follows

@@ -1,6 +1,6 @@
 // Package shard runs a coordinator over one internal partition.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // A shard replays the partition into a view. The view is always a function of the log up to the high watermark: a
 // record reaches it after its commit, in log order, as the bytes that are in the log, regardless of which node appended

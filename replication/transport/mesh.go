@@ -1,7 +1,7 @@
 // Package transport carries requests between the nodes of a cluster: those of Raft groups,
 // and those of one broker to another.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // Each node dials every other one twice. The control connection carries pings, votes, heartbeats (many in one frame)
 // and small calls. The data connection carries appends and snapshots, so that large requests never delay a vote. A

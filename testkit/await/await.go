@@ -1,7 +1,7 @@
 // Package await waits until a condition holds in a cluster, and explains what is missing if the timeout expires first.
 // It uses ordinary client requests, so it works with any broker.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 //	group.go        a group has read topics, as package progress measures it
 //	input.go        input that arrives during or after such a wait

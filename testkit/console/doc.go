@@ -1,6 +1,6 @@
 // Package console serves a web page and a JSON API that show the contents and the events of a Kafka-compatible cluster.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 //	GET  /                      the page; its files are embedded and load nothing from elsewhere
 //	GET  /api/state             a State: everything as it is now, or was up to 200 ms ago; see also State.Stale

@@ -1,6 +1,6 @@
 // Package explain finds out why records are missing, duplicated, rejected or not visible.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // For oncelog why, Problems and Summarize (report.go) apply rules to the types of package history:
 //

@@ -1,7 +1,7 @@
 // Package logread reads the contents of partitions from any broker: whole batches as they are stored in the log
 // (batches.go), committed records (records.go), or which of them a broker has sent to its clients (history.go).
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 package logread
 
 import (

@@ -1,7 +1,7 @@
 // Package search lists and searches the records of any Kafka-compatible cluster, newest first. The console and
 // oncelog find use it.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // Kafka can only be read forward. So each partition is read in chunks, from its end to its start, and the matches of all
 // partitions are merged by their timestamps. The records of one partition always stay in the order of their offsets.

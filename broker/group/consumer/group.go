@@ -2,7 +2,7 @@
 // assignments. A share group (KIP-932) is such a group with fewer rules: its members need not revoke a partition before
 // other members get it. The differences are in the files share*.go.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // A Group is a function of its records in __consumer_offsets. A decision reads the group and a request, modifies
 // neither, and returns records and a response. The response is valid once the records are committed. Applying a record

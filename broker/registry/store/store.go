@@ -1,6 +1,6 @@
 // Package store stores the records of schema registries in the topic _schemas.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // A registry reads the records and computes a change. The leader of the topic's only partition appends the change only
 // if no other record was committed since the registry read. So if two registries make changes concurrently, one of them

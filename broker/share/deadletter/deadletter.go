@@ -1,7 +1,7 @@
 // Package deadletter builds the records that a share group writes to its dead-letter topic (KIP-1191), and defines the
 // interface through which the leader of a partition writes them.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 package deadletter
 
 import (

@@ -1,7 +1,7 @@
 // Package delivery is the state machine for the records of one partition in one share group (KIP-932): which member
 // holds a record, until when, how often it was delivered, and when it is complete.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // The package reads no clock and does not depend on sockets, sessions or the log.
 package delivery

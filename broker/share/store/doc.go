@@ -1,7 +1,7 @@
 // Package store is the share coordinator: it persists the record states of share groups (KIP-932), so that the next
 // leader of a partition can continue from them.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // It holds, for each partition of __share_group_state that this node leads, the state of the partitions that share
 // groups read. Each change is a record in Kafka's own format, and is committed before the leader of the partition gets

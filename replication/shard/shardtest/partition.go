@@ -2,7 +2,7 @@
 // leadership, and fails or holds appends on demand. It starts no goroutine and needs no real clock, so it works in a
 // synctest bubble.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 package shardtest
 
 import (

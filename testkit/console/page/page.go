@@ -1,7 +1,7 @@
 // Package page contains the browser part of the console: embedded HTML, CSS and ES modules, without a build step or
 // third-party code.
 //
-// This package is part of oncelog's implementation; docs/reference/go.md lists the packages to use.
+// This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
 // Start reading at main.js. The page uses only the console's HTTP API, and renders records and names as text, never as markup.
 package page
