@@ -32,7 +32,6 @@ import (
 type guideScenario struct {
 	cluster   bool          // of three brokers
 	node      string        // the id of the single broker, if it is not 1
-	ordersOn  int32         // the only broker that has the orders
 	client    string        // of the service, if it is not billing
 	output    string        // the topic of the receipts, if it is not receipts
 	txid      string        // of the service
@@ -50,9 +49,7 @@ var (
 
 // guideScenarios has the scenarios of each rule in docs/guides.
 var guideScenarios = map[string][]guideScenario{
-	"bump-epoch txid=pay-1":          {{txid: "pay-1", midway: true}},
-	"close api=Fetch":                plain,
-	"delay api=Fetch idle=no for=2s": plain,
+	"bump-epoch txid=pay-1": {{txid: "pay-1", midway: true}},
 	"delay api=ListOffsets for=500ms at=request per=connection": plain,
 	"drop api=Produce topic=confirmations then=hang":            {{output: "confirmations"}},
 	"drop api=Produce then=hang":                                plain,
@@ -61,7 +58,7 @@ var guideScenarios = map[string][]guideScenario{
 	"error api=Heartbeat group=billing code=REBALANCE_IN_PROGRESS":         plain,
 	"error api=OffsetCommit group=billing idle=no code=ILLEGAL_GENERATION": plain,
 	"error api=OffsetCommit group=billing code=REBALANCE_IN_PROGRESS":      plain,
-	"error api=Produce topic=orders code=NOT_ENOUGH_REPLICAS times=3":      plain,
+	"error api=Produce topic=orders code=NOT_LEADER_OR_FOLLOWER":           plain,
 	"error api=Produce topic=receipts code=TOPIC_AUTHORIZATION_FAILED":     {{}, {txid: "billing"}},
 	"error api=TxnOffsetCommit group=billing code=ILLEGAL_GENERATION":      transactional,
 
@@ -69,24 +66,21 @@ var guideScenarios = map[string][]guideScenario{
 
 	"expire api=EndTxn txid=billing*": {{txid: "billing-1"}},
 	"expire txid=pay-1":               {{txid: "pay-1", midway: true}},
-	"isolate node=1":                  {{cluster: true, endsAfter: 10 * time.Second}},
 	"isolate node=1 for=9s":           {{cluster: true, earlier: "kill node=3"}},
 	"isolate node=2 for=10s":          inCluster,
-	"pause node=1 for=5s":             plain,
 
 	"hold-markers api=EndTxn for=200ms times=all": transactional,
 
 	"kill api=EndTxn txid=billing":                       {{cluster: true, txid: "billing"}},
 	"kill api=OffsetCommit group=billing idle=no for=2s": plain,
-	"kill node=0":              {{node: "0", endsAfter: 2 * time.Second}},
-	"kill node=1 for=2s":       plain,
-	"kill node=3":              inCluster,
-	"kill topic=orders":        inCluster,
-	"kill topic=orders for=2s": {{}, {cluster: true}},
+	"kill node=0":                   {{node: "0", endsAfter: 2 * time.Second}},
+	"kill node=1 for=2s":            plain,
+	"kill node=3":                   inCluster,
+	"kill topic=orders":             inCluster,
+	"kill topic=orders partition=0": inCluster,
+	"kill topic=orders for=2s":      {{}, {cluster: true}},
 
 	"lose-response api=EndTxn txid=billing*":           {{txid: "billing-1"}},
-	"lose-response api=Fetch node=2 idle=no":           {{cluster: true, ordersOn: 2}},
-	"lose-response api=Fetch topic=orders":             inCluster,
 	"lose-response api=OffsetCommit group=billing":     plain,
 	"lose-response api=Produce topic=orders":           plain,
 	"lose-response api=Produce topic=receipts":         plain,
@@ -141,8 +135,8 @@ func TestEachRuleOfTheGuidesHitsAndACorrectServicePasses(t *testing.T) {
 			s.check(t, rule)
 		}
 	}
-	// The FAQ adds this key in a sentence of its own.
-	guideScenario{}.check(t, "error api=Produce topic=orders code=NOT_ENOUGH_REPLICAS times=3 nth=2")
+	// The guide to Go adds this key in a sentence of its own.
+	guideScenario{}.check(t, "error api=Produce topic=orders code=NOT_LEADER_OR_FOLLOWER nth=2")
 }
 
 func TestAScenarioFailsWithAnUnsuitableRule(t *testing.T) {
@@ -173,12 +167,7 @@ func (s guideScenario) open(t *testing.T) *devCluster {
 	if s.node != "" {
 		properties["node.id"] = s.node
 	}
-	if s.ordersOn == 0 {
-		return openDevCluster(t, brokers, properties, "orders", s.output)
-	}
-	c := openDevCluster(t, brokers, properties, s.output)
-	c.createOn(s.ordersOn, "orders")
-	return c
+	return openDevCluster(t, brokers, properties, "orders", s.output)
 }
 
 // play returns an error if the rule misses, or if a test with the default timeout of a wait would fail.
