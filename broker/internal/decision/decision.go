@@ -107,7 +107,7 @@ func RemovesLeader(code int16) bool {
 }
 
 // IsPartitionError reports whether a rule can give code to single partitions of a request with this API key, or to single topics
-// of a Metadata request.
+// of a Metadata request. For Metadata, these are the codes in topicErrors and replicaErrors.
 func IsPartitionError(key, code int16) bool {
 	if kmsg.Key(key) == kmsg.Metadata {
 		return IsTopicError(code) || slices.Contains(replicaErrors, code)
