@@ -56,9 +56,8 @@ type Config struct {
 	Events *event.Ring
 
 	// Forwarded reports whether a connection arrived through a mapped port of the container that the broker runs in. The
-	// broker advertises localhost to such a client, unless advertised.listeners has another host. If nil, no connection is
-	// forwarded.
-	// The container's own address may not work from outside.
+	// broker advertises localhost to such a client, unless advertised.listeners has another host, because the container's
+	// own address may not work from outside. If nil, no connection is forwarded.
 	Forwarded func(local, remote net.Addr) bool
 
 	// AdvertisedHost and AdvertisedPort, if not zero, replace the host and the port that advertised.listeners=auto would advertise.

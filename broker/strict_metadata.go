@@ -38,9 +38,6 @@ type lateTopics struct {
 
 // A lateNotice reports to a broker that a request begins or has ended. The first notice comes before the change, so that no
 // client sees the new state and then the old one.
-//
-// For an automatic creation, the mode wraps only the creation, because Metadata requests are too
-// frequent to announce.
 type lateNotice struct {
 	Request string                  `json:"request"`
 	Begins  []string                `json:"begins,omitempty"`  // the topics that the request may change
@@ -123,6 +120,8 @@ func changesLate[Q, R any](m *strictMode, handle func(context.Context, Q, R) err
 }
 
 // changeTopics calls change, whose changes to the named topics are then seen late, unless one of oncelog's tools makes them.
+//
+// Metadata calls it only when it creates a topic, because its requests are too frequent to announce.
 func (m *strictMode) changeTopics(ctx context.Context, names []string, change func() error) error {
 	ended, before := lateNotice{Request: rand.Text(), Changed: map[string]cluster.UUID{}, Exact: isOwnTool(ctx)}, m.b.image()
 	if !ended.Exact {

@@ -45,7 +45,8 @@ const exchangeSeparator = " -> "
 
 // A normalizer removes from the observations of one case everything that differs between runs: names, ids, ports and times.
 //
-// Whole messages would take ten times the space, so only a failed case saves them.
+// Kafka's responses are recorded in this form. Whole messages would take ten times the space, so
+// only a failed case saves them.
 type normalizer struct {
 	prefix    string // of the names that the case created
 	producers map[string]string

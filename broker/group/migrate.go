@@ -11,8 +11,9 @@ import (
 
 // forUpgrade returns the classic group in the form that consumer.Upgrade converts to a KIP-848 consumer group.
 //
-// One batch changes the protocol, and classic members can still join or leave while it is stored.
-// Those that wait must then join again, and the new group removes those that have left.
+// The result can be out of date when the batch of the upgrade is applied, because classic members can
+// still join or leave while it is stored. Those that wait for a response must then join again, and
+// endSessionsOfDeparted handles those that have left.
 func (g *group) forUpgrade() consumer.ClassicGroup {
 	old := consumer.ClassicGroup{ID: g.id, ProtocolType: g.protocolType, Generation: g.generation}
 	if g.protocol != nil {

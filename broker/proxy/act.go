@@ -333,8 +333,9 @@ func listsResults(key int16) bool {
 // endSession responds to a fetch as if its session were out of step. The client then names all its partitions in its next fetch,
 // and replaces the session. It forwards a request that is in no session, or that closes it.
 //
-// An error of the whole response would never reach the application, and waiting for a record would
-// hide it from an idle consumer.
+// This lets a rule reject the partitions that a session leaves out. The rule's error would never
+// reach the application as an error of the whole response, and an idle consumer would miss it if
+// the rule waited for a record.
 func (s *session) endSession(ctx context.Context, e *exchange, request kmsg.Request, frame []byte) error {
 	var code int16
 	if fetch, ok := request.(*kmsg.FetchRequest); ok && fetch.SessionEpoch > 0 {

@@ -19,7 +19,7 @@ import (
 // belongs to a session, whose requests leave out most partitions. The response names each partition for which it has records, so the
 // proxy need not follow sessions.
 //
-// Following them would take memory for each partition, and fail for a session that began before the
+// Following sessions would take memory for each partition, and fail for one that began before the
 // proxy. A Fetch with an error for some partitions is forwarded whole, so that the broker's session
 // matches the client's. A ShareFetch has changed the broker's state by the time of its response, so
 // it then gets only faults for responses.

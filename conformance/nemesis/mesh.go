@@ -18,8 +18,8 @@ import (
 // network does after an outage.
 //
 // A cut also holds back the end of a connection, so a node does not notice that the other side was
-// killed. The proxy of an ended node refuses connections, because brokers treat such a peer as dead
-// at once, but wait for a silent one.
+// killed. Without a cut, the proxy of an ended node refuses connections, because brokers treat such
+// a peer as dead at once, but wait for a silent one.
 type Mesh struct {
 	targets map[int32]string // where the nodes listen
 	tasks   sync.WaitGroup

@@ -33,6 +33,9 @@ type confirmation struct {
 
 // awaitCommits waits until the commits that the broker has stored have had a successful response,
 // which a fault can prevent, or until their clients have had the time to repeat them.
+//
+// It covers only the commits that had begun at its first poll, so a client that commits all the
+// time cannot prolong it.
 func (c *Cluster) awaitCommits(ctx context.Context, subject commits.Subject, topics []string) (*confirmation, error) {
 	w := &confirmation{Cluster: c, subject: subject, topics: topics, retry: min(retryTime, timeLeft(ctx)/2), last: -1}
 	return w, c.until(ctx, w.done, w.missing)
@@ -44,8 +47,7 @@ func timeWasOver(context.Context) string { return "the time was over" }
 // may ignore a commit that has failed.
 //
 // A client that still waits for its response fails the wait instead, because the test has not seen
-// how it reacts. A wait covers only the commits that had begun when the offsets were reached, so a
-// client that commits all the time cannot prolong it.
+// how it reacts.
 func (w *confirmation) note() {
 	for _, text := range w.texts() {
 		w.notef("%s", text)

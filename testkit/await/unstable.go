@@ -46,9 +46,6 @@ func newTail(start int64) *tail {
 }
 
 // A blockage describes the transactions at which read_committed consumers of a topic stop.
-//
-// An open transaction fails a read only if it hides committed records, because a killed service
-// leaves its transaction open.
 type blockage struct {
 	tails    map[int32]*tail                  // by partition
 	states   map[int64]kadm.ListedTransaction // by producer ID
@@ -140,6 +137,7 @@ func (b *blockage) hidden() *place {
 }
 
 // mayHide reports whether the tails have committed records, or whether that could not be checked.
+// Otherwise an open transaction does not fail a read, because a killed service leaves one behind.
 func (b *blockage) mayHide() bool { return b.hidden() != nil || b.unlisted != nil }
 
 // mayBeEnding reports whether a blocking transaction is not known to be open, so that its marker

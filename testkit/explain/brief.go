@@ -26,8 +26,7 @@ const (
 // Brief returns the proven problems and, unless they show certain harm, the account of the period, in at most 14 printable lines.
 // overlapped adds that they may belong to other tests.
 //
-// Equal records after a fault are shown too: no event can prove that an application has sent a
-// record again, and a test that has injected the fault must not miss the duplicate.
+// Rejected requests precede the account, because they can have stopped the program.
 func Brief(s *Summary, overlapped bool) string {
 	blocks, rejected, others := s.briefParts()
 	facts := slices.Concat(rejected, others)

@@ -22,6 +22,9 @@ var provenRejections = []Cause{
 }
 
 // isProven reports whether a failed test prints x above the account, with its cause and its advice.
+//
+// Equal records after a fault count too: no event can prove that an application has sent a record
+// again, and a test that has injected the fault must not miss the duplicate.
 func (x *Explanation) isProven() bool {
 	switch x.Problem {
 	case Lost, Duplicated, Unavailable, Stuck, AbortedSent, InputPassed:

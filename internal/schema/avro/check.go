@@ -40,7 +40,7 @@ func check(nodes []*node) error {
 // countFields returns the number of fields in a record and in the records that it always contains, or a number above maxFields.
 // Unions, arrays and maps count as one field, because their content takes bytes in a record, which limits it.
 //
-// Optional fields do not count, because real schemas share types through them.
+// So the content of an optional field does not count. Real schemas share types through such fields.
 func countFields(of *node, counts map[*node]int) int {
 	count, known := counts[of]
 	if known || of.kind != "record" {

@@ -2,9 +2,8 @@
 // so it also helps where no rule of package explain applies. It is a pure function of the history, and never takes what is not
 // known for zero. Decision 0516 has the reasons.
 //
-// Rejected requests come first, because they can have stopped the program. Empty topics and those
-// of Kafka Streams must not bury the user's. A flag of the broker that had no effect changes no
-// line, because a reader would take the change for the cause.
+// Empty topics and those of Kafka Streams must not bury the user's. A flag of the broker that had
+// no effect changes no line, because a reader would take the change for the cause.
 //
 // Of collects the facts first, and formats them afterwards. No function that returns text changes its input.
 //

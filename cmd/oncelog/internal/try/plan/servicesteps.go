@@ -132,9 +132,6 @@ func (l *Learned) IsFirst(step story.Step) bool {
 
 // atServices returns ranked candidate failures of kind k at the program's requests to the services of --uses. Earlier
 // requests rank first. Those that only read, or that name no command or record and may be logins or pings, rank later.
-//
-// A step is found by its name, such as "the 2nd COMMIT", because a pool's pings would shift a plain
-// number.
 func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (all []candidate) {
 	position := map[string]float64{}
 	for _, step := range l.ServiceSteps {

@@ -9,6 +9,7 @@ import (
 // A Step identifies a request at which a failure can be injected: the Nth request of its API with this topic and
 // transactional.id, or the Nth with this name at a service.
 // Except in a WriteStep, the execution of a prepared statement names no table, so it is found by its number.
+// Other steps have a name, such as "the 2nd COMMIT", because a pool's pings would shift a plain number.
 type Step struct {
 	API   string `json:"api"`
 	Topic string `json:"topic,omitempty"`

@@ -183,6 +183,7 @@ func (r *Run) wasCompared() bool { return (r.Outcome == Kept || r.Outcome == Bro
 func (r *Run) isEvidence() bool { return r.wasCompared() && r.Failure.Act != plan.Nothing }
 
 // situationsOf returns the situations that the runs of the verdict have put the output in, also in place of the planned ones.
+// A crash or a failed write counts even in a run that has missed its planned situation.
 func (r *Result) situationsOf(effect string) (all judge.Situations) {
 	for i := range r.Tried {
 		if one := &r.Tried[i]; (one.isEvidence() || one.LacksSituation()) && !one.Beside {

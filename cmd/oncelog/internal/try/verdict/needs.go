@@ -12,9 +12,9 @@ import (
 // RequireSituation checks that e, to which Apply has been applied, shows what the run's kind of failure needs. Otherwise a
 // harmless run becomes Missed. A harm counts in any case.
 //
-// A held request stops its whole connection: Sarama's fetches wait behind a held heartbeat, so it
-// learns of the rebalance before it has work. Each kind has its own needs, because another run does
-// not make up for a pause that has outlasted its transaction.
+// A failure can happen and still miss its purpose. For example, Sarama's fetches wait behind a held
+// heartbeat, so it learns of the rebalance before it has work. Each kind has its own needs, because
+// another run does not make up for a pause that has outlasted its transaction.
 func (r *Run) RequireSituation(e *judge.Observation) {
 	if r.Lacks = e.Lacks(r.Failure.Kind().Needs...); r.Lacks != "" && r.Outcome == Kept {
 		r.Outcome, r.Problem = Missed, r.Lacks
@@ -26,8 +26,7 @@ func (r *Run) LacksSituation() bool { return r.Outcome == Missed && r.Lacks != "
 
 // runsWithoutSituation returns the number of runs of the verdict that lack their situation. They make it "so far", but never an error.
 //
-// A correct program on a busy machine looks the same, so a crash or a failed write in such a run
-// still counts as evidence.
+// A correct program on a busy machine can cause such a run too.
 func (r *Result) runsWithoutSituation() (n int) {
 	for i := range r.Tried {
 		if one := &r.Tried[i]; one.LacksSituation() && !one.Beside {
