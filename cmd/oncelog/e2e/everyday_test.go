@@ -85,6 +85,21 @@ func TestSeekShowsOldAndNewOffsets(t *testing.T) {
 	c.says(cli.ExitOK, "orders-1: 1 -> 0\n", "group", "seek", "packers", "orders", "-p", "1")
 }
 
+func TestProduceKnowsNoOffsetWithoutAcknowledgement(t *testing.T) {
+	t.Parallel()
+	c := newChanger(t, "--topic", "orders:1")
+	for _, tt := range []struct{ flags, want string }{
+		{"--acks 1", "orders 0 0\n"},
+		{"--acks 0", "orders 0 -1\n"},
+		{"--acks 0 -o json", `{"topic":"orders","partition":0,"offset":-1}` + "\n"},
+	} {
+		code, out, errOut := execute(t, "a\n", strings.Fields("produce orders -b "+c.Bootstrap+" "+tt.flags)...)
+		if code != cli.ExitOK || out != tt.want {
+			t.Errorf("%s: exit %d and %q, want %q\n%s", tt.flags, code, out, tt.want, errOut)
+		}
+	}
+}
+
 func TestProduceWarnsOfAPartitionFromAnotherTopic(t *testing.T) {
 	t.Parallel()
 	c := newChanger(t, "--topic", "orders:3")

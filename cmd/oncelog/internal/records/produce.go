@@ -42,7 +42,9 @@ func ProduceCommand(a *cli.App) *cobra.Command {
 	cmd := a.ClientFlagsOn(&cobra.Command{
 		Use:   "produce TOPIC",
 		Short: "Write records read from standard input, one a line",
-		Long: `Write records read from standard input, one a line, and print where each went.
+		Long: `Write records read from standard input, one a line, and print where each went: its
+topic, partition and offset. Lines for different partitions can come in any order. With
+--acks 0, the offset is -1, because no response says whether or where a record is stored.
 
 With --input json, each line is an object such as {"key": "k", "value": "v"}. You can
 also pipe in the output of consume --json: partition, timestamp, headers and bytes are
@@ -55,7 +57,8 @@ schema, or latest. The imports of a .proto file are found in its directory or in
 above it, and are registered too. --schema-message chooses another message than the first.
 
 With --txn, all records are one transaction. It is committed at the end of the input,
-aborted with --abort, or left open with --hang, as by an application that crashes.`,
+aborted with --abort, or left open with --hang, as by an application that crashes. It
+times out after 40 seconds.`,
 		Example: `  echo hello | oncelog produce orders -k customer-1
   seq 10 | oncelog produce orders --txn pay-1 --abort
   oncelog consume orders -e --json | oncelog produce copy --input json

@@ -181,7 +181,11 @@ func (s *sender) result(line int, r *kgo.Record, err error) {
 		return
 	}
 	s.stored++
-	printProduced(s.app, s.out, produced{r.Topic, r.Partition, r.Offset})
+	at := produced{r.Topic, r.Partition, r.Offset}
+	if s.flags.acks == "0" {
+		at.Offset = -1 // no response has named it; Kafka's Java client returns -1 too
+	}
+	printProduced(s.app, s.out, at)
 	if s.stored == s.sent.Load() {
 		s.out.Flush() // nothing is in flight; flushOutput reports any error
 	}
@@ -203,7 +207,8 @@ func (s *sender) endedEarly(ctx context.Context, err error) error {
 		defer cancel()
 		outcome = fmt.Sprintf("transaction %s is aborted", f.txn)
 		if failed := clients.EndTransaction(ending, s.client, kgo.TryAbort); failed != nil {
-			outcome = fmt.Sprintf("transaction %s could not be aborted, and ends with its timeout: %v", f.txn, failed)
+			outcome = fmt.Sprintf("this command could not abort transaction %s; if it is still open, it ends with its timeout: %v",
+				f.txn, failed)
 		}
 	}
 	if ctx.Err() != nil {
