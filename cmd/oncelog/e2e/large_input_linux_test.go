@@ -49,7 +49,7 @@ var largeInputs = []largeInput{
 	{line: "produce orders -b {broker}", refusal: "line 1: longer than 64 MB"},
 	{line: "produce orders -b {broker} --input json", refusal: "line 1: longer than 64 MB"},
 	{line: "produce orders -b {broker} --schema-registry http://{broker} --schema {in}", refusal: overOneMB, file: "a.proto"},
-	{line: "demo run payments --pace step", refusal: "line 1: longer than 64 KB"},
+	{line: "demo run payments --pace step", refusal: "longer than 64 KB"},
 	{line: "bench compare {in} {in}", refusal: over64MB},
 	{line: "verify check {in}", refusal: "{in}: line 1: longer than 64 MB"},
 	{line: "conformance run -b {broker} --expect {in}", refusal: longFirstLine},

@@ -1,6 +1,7 @@
 package trydemo
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -14,7 +15,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
-	"github.com/oncelog/oncelog/internal/textfile"
 )
 
 // DemoCommand returns the command "oncelog demo".
@@ -145,10 +145,7 @@ func paceOf(a *cli.App, f *demoFlags) (func(context.Context) error, error) {
 // waitForEnter returns a function that waits for a line of input. After the end of the input, it no longer waits, so
 // that a script need not know the number of pauses.
 func waitForEnter(a *cli.App) func(context.Context) error {
-	const longest = 64 << 10
-	lines, ended := textfile.NewScanner(a.In, longest), false
-	lines.TakeBytes()
-	lines.EndLinesAt("\n")
+	lines, ended := bufio.NewScanner(a.In), false // a textfile.Scanner would wait for a second key, to detect the encoding
 	return func(ctx context.Context) error {
 		if ended {
 			return nil
@@ -162,6 +159,8 @@ func waitForEnter(a *cli.App) func(context.Context) error {
 		})
 		if ended = errors.Is(err, io.EOF); ended {
 			fmt.Fprintln(a.Err)
+		} else if errors.Is(err, bufio.ErrTooLong) {
+			return cli.Usage("a line of standard input is longer than 64 KB; --pace step needs only Enter")
 		} else if err != nil {
 			return fmt.Errorf("read standard input: %w", err)
 		}
