@@ -40,7 +40,7 @@ test-all test-long race: export RAPID_SEED = $(NEW_SEED)
 ##@ Daily work
 
 dev: build ## build the program, and start a broker with a web page that can inject faults
-	bin/oncelog dev --faults
+	@trap : INT; bin/oncelog dev --faults || test $$? = 130 # Ctrl-C is the usual end, and no error
 
 # It is a static binary, which also starts some milliseconds sooner. In a clone it contains the commit, for oncelog version.
 build: ## build the program, bin/oncelog
