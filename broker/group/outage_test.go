@@ -24,10 +24,7 @@ var timedSteps = map[string]func(w *world) timedStep{
 	"pending member id": func(w *world) timedStep {
 		a := w.client()
 		want(w.t, "first JoinGroup", a.joinOnce(), kerr.MemberIDRequired)
-		return timedStep{a.session, a.joinOnce, func() bool {
-			_, v := w.current()
-			return len(v.groups["g"].pendingJoin) == 0
-		}}
+		return timedStep{a.session, a.joinOnce, w.viewHas(func(v *view) bool { return len(v.groups["g"].pendingJoin) == 0 })}
 	},
 	"join": func(w *world) timedStep {
 		a, b := w.patient(), w.patient()
@@ -73,10 +70,7 @@ var timedSteps = map[string]func(w *world) timedStep{
 			want(w.t, "heartbeat", a.beat(), nil)
 			w.settle()
 		}
-		return timedStep{45 * time.Second, a.beat, func() bool {
-			_, v := w.current()
-			return v.consumers["g"].Size() == 0
-		}}
+		return timedStep{45 * time.Second, a.beat, w.viewHas(func(v *view) bool { return v.consumers["g"].Size() == 0 })}
 	},
 }
 
@@ -111,6 +105,17 @@ func (w *world) upgraded() *client {
 	want(w.t, "a joins", w.modern("a").beat(), nil)
 	want(w.t, "classic heartbeat", old.heartbeat(), kerr.RebalanceInProgress)
 	return old
+}
+
+// viewHas returns a function that evaluates condition while it holds the view's lock.
+func (w *world) viewHas(condition func(*view) bool) func() bool {
+	return func() (holds bool) {
+		s, _ := w.current()
+		if err := s.shard.View(w.t.Context(), func(v *view) { holds = condition(v) }); err != nil {
+			w.t.Fatal(err)
+		}
+		return holds
+	}
 }
 
 func (w *world) hasClassic(members int) func() bool {
