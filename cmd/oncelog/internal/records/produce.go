@@ -44,7 +44,7 @@ func ProduceCommand(a *cli.App) *cobra.Command {
 		Short: "Write records read from standard input, one a line",
 		Long: `Write records read from standard input, one a line, and print where each went: its
 topic, partition and offset. Lines for different partitions can come in any order. With
---acks 0, the offset is -1, because no response says whether or where a record is stored.
+--acks 0, the offset is -1, because the broker sends no response.
 
 With --input json, each line is an object such as {"key": "k", "value": "v"}. You can
 also pipe in the output of consume --json: partition, timestamp, headers and bytes are
