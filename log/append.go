@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -15,7 +16,7 @@ import (
 type writerState struct {
 	log, rows        *handle
 	payloadSize      int64
-	reserved         int64     // .log is preallocated up to this position
+	reserved         int64     // .log needs no further preallocation up to this position
 	created          time.Time // when the segment was created
 	jitter           float64   // the fraction of segment.jitter.ms subtracted from this segment's maximum age
 	firstTimestamp   int64     // when its first batch was written, in ms; -1 if there is none yet
@@ -270,7 +271,7 @@ func (l *Log) writeBatches(r *appendRun) error {
 	if r.from == r.end {
 		return nil
 	}
-	if err := l.reserve(r.end); err != nil {
+	if err := l.reserve(r.from, r.end); err != nil {
 		return err
 	}
 	if len(r.entries) > 1 && r.end-r.from <= maxCoalesced {
@@ -295,9 +296,11 @@ func (l *Log) writeBatches(r *appendRun) error {
 	return nil
 }
 
-// reserve preallocates .log for a write that ends at position end. Unless Config.Preallocate is set, the allocation
-// roughly doubles each time, so that a small partition holds little space that it may never use.
-func (l *Log) reserve(end int64) error {
+// reserve preallocates .log, which has the given size, for a write that ends at position end. Unless Config.Preallocate
+// is set, the allocation roughly doubles each time, so that a small partition holds little space that it may never use.
+//
+// If the disk lacks the space, this allocation is left out, because the batches may still fit.
+func (l *Log) reserve(size, end int64) error {
 	if end <= l.w.reserved {
 		return nil
 	}
@@ -307,7 +310,11 @@ func (l *Log) reserve(end int64) error {
 		ahead = int64(cfg.SegmentBytes)
 	}
 	upTo := max(end, min(l.w.reserved+ahead, int64(cfg.SegmentBytes)))
-	if err := l.w.log.Preallocate(l.w.reserved, upTo-l.w.reserved); err != nil {
+	err := l.w.log.Preallocate(l.w.reserved, upTo-l.w.reserved)
+	if vfs.IsFull(err) {
+		err = l.w.log.Truncate(size) // ext4 keeps what a failed allocation has got, which leaves nothing for other files
+	}
+	if err != nil {
 		return err
 	}
 	l.w.reserved = upTo

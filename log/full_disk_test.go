@@ -118,3 +118,30 @@ func TestOpenAfterAKillNeedsNoRoom(t *testing.T) {
 		})
 	}
 }
+
+// A log accepts batches until the disk is full, even if there is less space than it would preallocate.
+func TestAppendUsesAllFreeSpace(t *testing.T) {
+	const batchSize, slack = 10_000, 32 << 10 // slack covers one batch, and the last block of each file
+	for _, preallocate := range []bool{false, true} {
+		for free := int64(40_000); free < 5<<20; free = free * 3 / 2 {
+			t.Run(fmt.Sprintf("preallocate=%v free=%d", preallocate, free), func(t *testing.T) {
+				disk := newDisk()
+				l := mustOpen(t, disk, Config{Preallocate: preallocate})
+				putKind(t, l, 1, KindNoop, nil)
+				for round := range 2 {
+					capacity := disk.Used() + free
+					disk.SetFree(free)
+					var err error
+					for err == nil {
+						err = l.Append([]Entry{{Index: l.LastIndex() + 1, Term: 1, Kind: KindBatch, Data: plain(1, batchSize), LeaderAppend: true}})
+					}
+					if left := capacity - disk.Used(); !vfs.IsFull(err) || left > slack {
+						t.Errorf("round %d: %v, with %d bytes free", round, err, left)
+					}
+				}
+				disk.SetFree(-1)
+				checkUsable(t, l)
+			})
+		}
+	}
+}

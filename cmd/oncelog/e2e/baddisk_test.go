@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -151,20 +152,28 @@ func (d *badDisk) kill() {
 	}
 }
 
-func (d *badDisk) run(killed bool) {
+// newProducer creates the topic orders with a replica on each broker, and returns a client that produces to it.
+func (d *badDisk) newProducer() *kgo.Client {
 	d.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(d.addresses...), kgo.DefaultProduceTopic("orders"), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond))
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.addresses...), kgo.DefaultProduceTopic("orders"),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
 		d.Fatal(err)
 	}
-	defer client.Close()
+	d.Cleanup(client.Close)
 	if _, err = kadm.NewClient(client).CreateTopic(d.Context(), 1, int16(len(d.configs)), nil, "orders"); err != nil {
 		d.Fatal(err)
 	}
+	return client
+}
+
+func (d *badDisk) run(killed bool) {
+	d.Helper()
+	client := d.newProducer()
 	ctx, cancel := context.WithTimeout(d.Context(), hangs)
 	defer cancel()
 	produced := make(chan error, 1)
-	go func() { produced <- d.produce(ctx, client) }()
+	go func() { produced <- d.produce(ctx, client, math.MaxInt) }()
 	d.await(ctx, 20+d.random.Int64N(40))
 	ballast := fill(d.T, d.dir)
 	d.awaitOffline(ctx)
@@ -195,9 +204,10 @@ func value(n int) []byte {
 	return append([]byte(text), bytes.Repeat([]byte{'x'}, n*7919%30_000)...)
 }
 
-// produce sends one record after another and notes the offset of each that is acknowledged, until ctx ends or a record fails.
-func (d *badDisk) produce(ctx context.Context, client *kgo.Client) error {
-	for n := 0; ; n++ {
+// produce sends one record after another and notes the offset of each that is acknowledged, until total records are
+// acknowledged, ctx ends or a record fails.
+func (d *badDisk) produce(ctx context.Context, client *kgo.Client, total int) error {
+	for n := len(d.offsets); n < total; n++ {
 		record, err := client.ProduceSync(ctx, &kgo.Record{Value: value(n)}).First()
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -208,6 +218,7 @@ func (d *badDisk) produce(ctx context.Context, client *kgo.Client) error {
 		d.offsets = append(d.offsets, record.Offset)
 		d.acked.Add(1)
 	}
+	return nil
 }
 
 // await blocks until want records are acknowledged.

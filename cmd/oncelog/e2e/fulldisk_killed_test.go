@@ -5,13 +5,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -86,18 +86,11 @@ func newFullDisk(t *testing.T, brokers int, seed uint64) *fullDisk {
 
 func (d *fullDisk) run() {
 	d.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(d.addresses...), kgo.DefaultProduceTopic("orders"), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond))
-	if err != nil {
-		d.Fatal(err)
-	}
-	defer client.Close()
-	if _, err = kadm.NewClient(client).CreateTopic(d.Context(), 1, int16(len(d.configs)), nil, "orders"); err != nil {
-		d.Fatal(err)
-	}
+	client := d.newProducer()
 	ctx, cancel := context.WithTimeout(d.Context(), hangs)
 	defer cancel()
-	produced := make(chan error, 1)
-	go func() { produced <- d.produce(ctx, client) }()
+	recovered, produced := make(chan struct{}), make(chan error, 1)
+	go func() { produced <- d.produceAround(ctx, client, recovered) }()
 	d.await(ctx, 20+d.random.Int64N(100))
 	for _, step := range d.order {
 		for _, i := range d.victims {
@@ -105,13 +98,29 @@ func (d *fullDisk) run() {
 		}
 	}
 	d.freeSpace(ctx)
-	d.await(ctx, d.acked.Load()+20)
+	want := d.acked.Load() + 20
+	close(recovered)
+	d.await(ctx, want)
 	cancel()
 	client.Close() // canceling the context does not fail a record that may have been stored
 	if err := <-produced; !errors.Is(err, context.Canceled) {
 		d.Errorf("the producer ended: %v", err)
 	}
 	d.checkRecords()
+}
+
+// produceAround produces until ctx ends or a record fails. Before recovered is closed, it sends at most 15 MB, so that
+// the disks have free space without their ballast.
+func (d *fullDisk) produceAround(ctx context.Context, client *kgo.Client, recovered <-chan struct{}) error {
+	if err := d.produce(ctx, client, 1000); err != nil {
+		return err
+	}
+	select {
+	case <-recovered:
+		return d.produce(ctx, client, math.MaxInt)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 func (d *fullDisk) perform(step diskStep, i int) {
