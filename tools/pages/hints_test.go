@@ -272,6 +272,28 @@ func (r *courseRun) replay(moves, hint string) {
 	}
 }
 
+// rejectRedelivery rejects the record that completes step 2 of the lesson on share groups, and checks that the sentence of success does
+// not return. If late is set, the events of the delivery and of the rejection reach the page together.
+func (r *courseRun) rejectRedelivery(late bool) {
+	play := func(moves string) {
+		for _, m := range movesIn(moves) {
+			r.do(m)
+		}
+	}
+	play("*Start a worker* *Take a record* *Send* *Accept* *Send* *Take a record* *wait*")
+	if late {
+		r.page.eval(r.T, `globalThis.held = []; probe.store.add = event => { held.push(event); probe.store.last = event.n }`)
+	}
+	play("*Take a record* *Reject*")
+	if late {
+		r.page.eval(r.T, `delete probe.store.add; probe.store.last = 0; for (const event of held) probe.store.add(event)`)
+	}
+	play("*Take a record* *Send*")
+	if r.Done != 2 || r.Said != "" {
+		r.fail("want two ticks, and no sentence about the rejected record")
+	}
+}
+
 // From any state of a lesson, each hint is true, following the page finishes the lesson, and no tick is undeserved. Each run has real
 // brokers and the page's real modules. ONCELOG_SEED selects other runs.
 func TestTheHintsLeadToTheEnd(t *testing.T) {
@@ -293,17 +315,8 @@ func TestTheHintsLeadToTheEnd(t *testing.T) {
 	for i, m := range mistakes {
 		run(fmt.Sprint(m.lesson, "-mistake", i), func(t *testing.T) { newCourseRun(t, m.lesson, seed, modules).replay(m.moves, m.hint) })
 	}
-	run("share-success", func(t *testing.T) {
-		r := newCourseRun(t, "share", seed, modules)
-		const moves = "*Start a worker* *Take a record* *Send* *Accept* *Send* *Take a record* *wait* *Take a record* " +
-			"*Reject* *Take a record* *Send*"
-		for _, m := range movesIn(moves) {
-			r.do(m)
-		}
-		if r.Done != 2 || r.Said != "" {
-			r.fail("want two ticks, and no sentence about the rejected record")
-		}
-	})
+	run("share-success", func(t *testing.T) { newCourseRun(t, "share", seed, modules).rejectRedelivery(false) })
+	run("share-success-late", func(t *testing.T) { newCourseRun(t, "share", seed, modules).rejectRedelivery(true) })
 	for n := range uint64(*hintRuns) {
 		for i, lesson := range lessons {
 			run(fmt.Sprint(lesson.id, "-", n), func(t *testing.T) { newCourseRun(t, lesson.id, seed<<32|n<<8|uint64(i), modules).wander() })

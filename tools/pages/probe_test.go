@@ -28,7 +28,7 @@ type screen struct {
 	Topic                     string // to which the form sends
 	Busy                      int    // requests of the page that change something and have no response yet
 	Ruling                    int    // those of them that change the fault rules
-	Event                     int    // the newest one in the page's snapshot
+	Event                     int    // the newest one that both the page's snapshot and its stream have reached
 }
 
 type button struct {

@@ -47,8 +47,9 @@
   const nextScreen = () => new Promise(resolve => {
     drawn = () => {
       const topic = document.getElementById('send-topic')?.value
-      const { live } = probe.store
-      const screen = { done: 0, clients: '', buttons: [], fields: {}, busy, ruling, topic, event: live.stale ? live.event : live.told }
+      const { live, last } = probe.store
+      const event = Math.min(live.stale ? live.event : live.told, last)
+      const screen = { done: 0, clients: '', buttons: [], fields: {}, busy, ruling, topic, event }
       for (const root of probe.roots()) read(root, screen, 0)
       drawn = () => {}
       resolve(screen)

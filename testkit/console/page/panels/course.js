@@ -24,7 +24,7 @@ const longestName = 18 // characters of a record on an arrow
 
 const finished = new Set() // the lessons that this page has seen done; the browser may forbid storage
 // current has the open lesson, its topic once that exists, its number of completed steps, and the feedback for the last one, with
-// the changes until then. after is the number of the last event before the lesson.
+// the changes until then and whether a hint has hidden it. after is the number of the last event before the lesson.
 let current = null
 let unread = null // true until the title of a new lesson has the focus; null before the first lesson
 
@@ -43,7 +43,7 @@ export function open(page, store) {
   const lesson = page.lesson && (pages.find(l => l.id === page.lesson) ?? next())
   if (unread === null) follow(page, store)
   unread = Boolean(lesson)
-  current = lesson ? { lesson, topic: '', isCreating: false, error: '', step: 0, said: '', changes: 0, after: 0 } : null
+  current = lesson ? { lesson, topic: '', isCreating: false, error: '', step: 0, said: '', changes: 0, wasHinted: false, after: 0 } : null
   if (!lesson) return
   forget()
   crashes.length = 0
@@ -147,7 +147,8 @@ export function draw(view, page) {
   const done = current.step === lesson.steps.length
   if (done) note(lesson)
   const hint = current.error || !done && hintOf(facts, view)
-  if (hint && facts && changesIn(facts) > current.changes) current.said = '' // it may no longer be true when the hint goes
+  if (hint) current.wasHinted = true
+  if (current.wasHinted && facts && changesIn(facts) > current.changes) current.said = '' // it may no longer be true when the hint goes
   return h('div', { class: 'lesson', 'data-key': lesson.id, 'data-lesson': lesson.id, 'data-done': done },
     !page.only && contents(lesson),
     h('h2', { tabindex: -1 }, page.only ? lesson.name : `${number}. ${lesson.name}`),
@@ -198,6 +199,7 @@ function advance(facts, store) {
   while (current.step < steps.length && steps[current.step].done(facts)) {
     current.said = steps[current.step++].then(facts)
     current.changes = changesIn(facts)
+    current.wasHinted = false
     store.changed() // the next step may add to the panels that are already drawn
   }
 }
