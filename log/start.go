@@ -35,7 +35,7 @@ func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
 	}
 	start := min(offset, highWatermark)
 	v := l.view.Load()
-	if start <= v.start {
+	if start < v.start || start == v.start && !v.hasDeletedSegment() {
 		return nil
 	}
 	if start >= v.end() && v.active.size > 0 && v.active.lastIndex() <= applied {
@@ -75,6 +75,18 @@ func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
 		l.discardSegment(s)
 	}
 	return nil
+}
+
+// HasDeletedSegment reports whether a segment still takes space although all its records are below the log start.
+// ApplyStart leaves such a segment if other entries follow its command, as they do when a full disk has delayed it.
+// A new command with the same offset removes the segment.
+func (l *Log) HasDeletedSegment() bool { return l.view.Load().hasDeletedSegment() }
+
+func (v *view) hasDeletedSegment() bool {
+	if len(v.sealed) > 0 {
+		return v.sealed[0].next <= v.start
+	}
+	return v.active.size > 0 && v.active.next <= v.start
 }
 
 // boundaryAfter returns the Raft snapshot boundary b advanced to the last entry of gone, the leading segments that

@@ -48,6 +48,42 @@ func TestFullDiskStopsAppendsOnly(t *testing.T) {
 	})
 }
 
+// A deletion of records that fails on a full disk takes effect once the partition is online again. Another deletion, or
+// the next check of retention, then frees the space of the records.
+func TestDeletionOnAFullDiskFreesItsSpaceLater(t *testing.T) {
+	for _, repeats := range []bool{false, true} {
+		for _, file := range []string{"*.index", "*.timeindex", "*.snapshot", "meta*"} {
+			synctest.Test(t, func(t *testing.T) {
+				disk := vfs.NewErr(vfs.NewMem())
+				n := openNode(t, disk)
+				defer closeNode(t, n)
+				p := openOne(t, n, 0)
+				mustAppend(t, p, Append{Batch: plainBatch(2), Acks: -1})
+				disk.SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: file, Error: vfs.ENOSPC})
+				if _, err := p.DeleteRecords(t.Context(), -1); !errors.Is(err, kerr.KafkaStorageError) {
+					t.Errorf("no space for %s: delete records: %v", file, err)
+				}
+				time.Sleep(10 * time.Second)
+				disk.SetRules()
+				time.Sleep(10 * time.Second)
+				if !repeats {
+					n.Maintain(t.Context())
+				} else if _, err := p.DeleteRecords(t.Context(), -1); err != nil {
+					t.Fatal(err)
+				}
+				if start, size := p.StartOffset(), p.Log().Size(); start != 2 || size != 0 {
+					t.Errorf("no space for %s, repeats=%v: the log starts at %d and has %d bytes, want 2 and 0", file, repeats, start, size)
+				}
+				last := p.Log().LastIndex()
+				n.Maintain(t.Context())
+				if _, err := p.DeleteRecords(t.Context(), -1); err != nil || p.Log().LastIndex() != last {
+					t.Errorf("with nothing left to delete, the log grew from index %d to %d: %v", last, p.Log().LastIndex(), err)
+				}
+			})
+		}
+	}
+}
+
 // Node.Close succeeds if a partition is still offline after a full disk that has free space again: it does not return
 // the old error.
 func TestStopAfterAFullDisk(t *testing.T) {

@@ -111,8 +111,9 @@ func (p *Partition) applyRetention(ctx context.Context) {
 	if !p.Leadership().Ready {
 		return
 	}
-	offset, ok := p.Log().RetentionStart(time.Now(), p.HighWatermark())
-	if !ok || offset <= p.StartOffset() {
+	offset, _ := p.Log().RetentionStart(time.Now(), p.HighWatermark())
+	offset, ok := p.startToPropose(offset)
+	if !ok {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)

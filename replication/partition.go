@@ -394,10 +394,18 @@ func (p *Partition) RaiseStartOffset(ctx context.Context, offset int64) error {
 	if offset < 0 || offset > hw {
 		return fmt.Errorf("delete records before offset %d, high watermark is %d: %w", offset, hw, kerr.OffsetOutOfRange)
 	}
-	if offset <= p.StartOffset() {
+	offset, ok := p.startToPropose(offset)
+	if !ok {
 		return nil
 	}
 	return p.raiseStart(ctx, offset)
+}
+
+// startToPropose returns the log start offset that deletes all records before offset. ok is false if they and their
+// segments are already gone.
+func (p *Partition) startToPropose(offset int64) (start int64, ok bool) {
+	start = p.StartOffset()
+	return max(offset, start), offset > start || p.Log().HasDeletedSegment()
 }
 
 // raiseStart raises the log start offset on all replicas and waits until it is applied
