@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,15 +18,30 @@ import (
 // An explainedTest is a test whose failure and end the caller decides.
 type explainedTest struct {
 	testing.TB
-	name, log string
-	failed    bool
-	cleanups  []func()
+	name     string
+	failed   bool
+	cleanups []func()
+
+	mu  sync.Mutex // a broker's restart writes its notes in the background
+	log string
 }
 
 func (e *explainedTest) Name() string      { return e.name }
 func (e *explainedTest) Failed() bool      { return e.failed }
-func (e *explainedTest) Log(args ...any)   { e.log += fmt.Sprint(args...) }
 func (e *explainedTest) Cleanup(do func()) { e.cleanups = append(e.cleanups, do) }
+
+func (e *explainedTest) Log(args ...any) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.log += fmt.Sprint(args...)
+}
+
+// logged returns the log of the test so far.
+func (e *explainedTest) logged() string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.log
+}
 
 // end returns the log of the test.
 func (e *explainedTest) end(failed bool) string {
@@ -33,7 +49,7 @@ func (e *explainedTest) end(failed bool) string {
 	for _, do := range slices.Backward(e.cleanups) {
 		do()
 	}
-	return e.log
+	return e.logged()
 }
 
 const (

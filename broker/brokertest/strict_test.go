@@ -238,8 +238,8 @@ func TestStrictModeKeepsWaitsExactAndAddsNoFinding(t *testing.T) {
 				<-time.After(time.Minute)
 				reach := []kgo.Opt{kgo.SeedBrokers(c.Addresses()...), kgo.Dialer(c.Network.Dial)}
 				found, err := explain.SummarizeRing(t.Context(), reach, c.Servers[0].Events(), explain.Query{})
-				if err != nil || len(found.Entries) > 0 || len(found.Recovered) > 0 || test.log != "" {
-					t.Errorf("TV%d, %d brokers: found %+v, %v; the log has %q", version, brokers, found, err, test.log)
+				if err != nil || len(found.Entries) > 0 || len(found.Recovered) > 0 || test.logged() != "" {
+					t.Errorf("TV%d, %d brokers: found %+v, %v; the log has %q", version, brokers, found, err, test.logged())
 				}
 			})
 		}
