@@ -156,7 +156,8 @@ func (d *badDisk) kill() {
 func (d *badDisk) newProducer() *kgo.Client {
 	d.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(d.addresses...), kgo.DefaultProduceTopic("orders"),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond))
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.AlwaysRetryEOF()) // a kill can close a new connection, which the client would take for a missing login
 	if err != nil {
 		d.Fatal(err)
 	}
@@ -213,6 +214,7 @@ func (d *badDisk) produce(ctx context.Context, client *kgo.Client, total int) er
 			return ctx.Err()
 		}
 		if err != nil {
+			d.Logf("the producer gives up at record %d: %v", n, err) // await would only report its timeout
 			return fmt.Errorf("record %d: %w", n, err)
 		}
 		d.offsets = append(d.offsets, record.Offset)
