@@ -75,6 +75,9 @@ func (c *Cluster) recordBehind(ctx context.Context, topic string, from position)
 		return true, err
 	}, timeWasOver)
 	end.at = r.ends
+	for partition, offset := range end.at { // late may have arrived after the ends were listed
+		end.at[partition] = max(offset, r.stable[partition])
+	}
 	return late, end, err
 }
 

@@ -84,6 +84,7 @@ type records struct {
 	// The transactions before ends delay the read. So that a busy producer cannot prolong it, these
 	// fields no longer change once there are enough records.
 	ends   map[int32]int64 // the high watermarks
+	stable map[int32]int64 // the last stable offsets; they are listed after ends, and can be higher
 	listed time.Time       // when ends was set
 	held   string          // the note about a Produce request that a rule held just before that
 	enough bool
@@ -176,6 +177,7 @@ func (r *records) read(ctx context.Context, each func(*kgo.Record) error) error 
 	if err != nil {
 		return err
 	}
+	r.stable = stable
 	for _, p := range r.detail.Partitions.Sorted() {
 		r.at[p.Partition] = max(r.at[p.Partition], starts[p.Partition])
 		if err := r.readPartition(ctx, p.Partition, stable[p.Partition], each); err != nil {
