@@ -50,6 +50,31 @@ func unanswered(key string, l story.Line) story.Line {
 	return l
 }
 
+// The requests of an instance that goes through a rebalance, and keeps only partition 1.
+var (
+	rejoin      = story.Line{API: "JoinGroup", Joins: true}
+	synced      = story.Line{API: "SyncGroup"}
+	otherCommit = story.Line{API: "OffsetCommit", Parts: []story.Part{{Topic: "orders", Partition: 1, Offset: 2}}}
+)
+
+// A client leaves a revoked partition out of its commits, whenever the program writes the results of its records.
+func TestACommitWithoutARevokedPartitionHidesNoCause(t *testing.T) {
+	for name, rebalance := range map[string][]story.Line{
+		"classic":            {rejoin, synced},
+		"cooperative":        {rejoin, synced, rejoin},
+		"joined before":      {synced},
+		"new group protocol": {{API: "ConsumerGroupHeartbeat"}},
+	} {
+		for at := range len(rebalance) + 1 {
+			lines := slices.Insert(slices.Clone(rebalance), at, write(story.Line{}))
+			e := Observation{Story: script(append(lines, otherCommit, refetched, write(story.Line{Program: 2}))...), Outputs: []string{"receipts"}}
+			if got := e.doubled("a", "receipts"); got != "output-and-offset-apart" {
+				t.Errorf("%s, written after %d of its requests: the cause is %q, want output-and-offset-apart", name, at, got)
+			}
+		}
+	}
+}
+
 func TestCauses(t *testing.T) {
 	lost, doubled := Wrong{Effect: "receipts", Lost: []string{"a"}}, Wrong{Effect: "receipts", Doubled: []string{"a"}}
 	for name, c := range map[string]struct {
@@ -125,6 +150,13 @@ func TestCauses(t *testing.T) {
 		},
 		"left out of a commit before a rebalance": {
 			Observation{Story: script(write(story.Line{}), to("other", commit(story.Line{})), refetched, write(story.Line{Program: 2}))}, doubled, "",
+		},
+		"left out of a commit, and then a rebalance begins": {
+			Observation{Story: script(write(story.Line{}), otherCommit, rejoin, synced, refetched, write(story.Line{Program: 2}))}, doubled, "",
+		},
+		"committed after a rebalance, and read again": {
+			Observation{Story: script(rejoin, synced, write(story.Line{}), commit(story.Line{}), refetched, write(story.Line{Program: 2}))},
+			doubled, "",
 		},
 		"printed again after its commit": {
 			Observation{Story: script(commit(story.Line{}), script()[1])}, Wrong{Effect: "stdout", Doubled: []string{"a"}}, "",

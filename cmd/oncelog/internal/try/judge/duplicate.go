@@ -82,7 +82,8 @@ func (e *Observation) isCommittedAt(key string, ms float64) bool {
 }
 
 // rebalancedBeforeCommit reports whether the partition was assigned anew between two attempts at the record key, and the instance
-// of the first had not come to commit it. If it has committed that record, or only other partitions, it has another mistake.
+// of the first had not come to commit it. If it has committed that record, or only other partitions before a rebalance could
+// take the record's partition from it, it has another mistake.
 func (e *Observation) rebalancedBeforeCommit(key string, first, next *story.Line) bool {
 	follows := func(l, earlier *story.Line) bool {
 		return l.Program == first.Program && earlier.Ms < l.Ms && l.Ms < max(next.Ms, next.AnsweredMs)
@@ -90,8 +91,20 @@ func (e *Observation) rebalancedBeforeCommit(key string, first, next *story.Line
 	delivery := cmp.Or(e.last(func(l *story.Line) bool { return precedes(l, first) && l.Delivers(key) }), first)
 	reassigned := next.Program != first.Program || e.has(func(l *story.Line) bool { return follows(l, delivery) && l.Joins })
 	return reassigned && !e.has(func(l *story.Line) bool {
-		stopsBefore := func(r *kgo.Record) bool { return setsOffsetOf(l, r) && !covers(l, r) }
-		return follows(l, first) && l.Commits() && e.applied(l) && !slices.ContainsFunc(e.recordsOf(key), stopsBefore)
+		leavesPending := func(r *kgo.Record) bool {
+			return !covers(l, r) && (setsOffsetOf(l, r) || e.mayLosePartitions(delivery, l))
+		}
+		return follows(l, first) && l.Commits() && e.applied(l) && !slices.ContainsFunc(e.recordsOf(key), leavesPending)
+	})
+}
+
+// mayLosePartitions reports whether the instance that sent commit took part in a rebalance between delivery and commit. A client
+// leaves revoked partitions out of its commits.
+func (e *Observation) mayLosePartitions(delivery, commit *story.Line) bool {
+	return e.has(func(l *story.Line) bool {
+		// A story has only those heartbeats that a fault has hit, or whose response has an error or an assignment.
+		rebalances := l.Joins || l.API == "SyncGroup" || l.API == "ConsumerGroupHeartbeat"
+		return rebalances && l.Program == commit.Program && delivery.Ms < l.AnsweredMs && l.Ms < commit.Ms
 	})
 }
 
