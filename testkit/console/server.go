@@ -294,7 +294,8 @@ func (s *Server) refresh() ([]byte, error) {
 	return text, nil
 }
 
-// query returns the State according to the brokers. The caller must hold viewMu.
+// query returns the State according to the brokers. It fails if the last of them stops responding meanwhile, because the State
+// would lack whatever was not yet read. The caller must hold viewMu.
 func (s *Server) query() (*State, error) {
 	if s.cfg.allSilent() {
 		return nil, errNoBroker
@@ -304,7 +305,11 @@ func (s *Server) query() (*State, error) {
 	if err := s.connect(); err != nil {
 		return nil, err
 	}
-	return s.view.state(ctx)
+	state, err := s.view.state(ctx)
+	if s.cfg.allSilent() {
+		return nil, errNoBroker
+	}
+	return state, err
 }
 
 // connect creates s.view, which holds the Kafka client that queries the cluster, if there is none, and restarts the

@@ -31,6 +31,8 @@ func TestThePageWorksWhileItsOnlyBrokerDoesNot(t *testing.T) {
 		fresh.keepLooks(t, "no-broker-"+c.state)
 		fresh.press(t, c.end)
 		tb.untilCard(t, 1, "up", "Kill,Pause,Slow disk")
+		// The kill may have come before the console read the record, and a broker that has just started does not serve it yet.
+		tb.until(t, patience, "the record's value", `document.querySelector('#lanes .batch').textContent.includes('kept')`)
 	}
 }
 
