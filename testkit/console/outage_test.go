@@ -15,18 +15,17 @@ import (
 	"github.com/oncelog/oncelog/testkit/console"
 )
 
-// An outage makes a single broker fail at the first request with a key, once it is armed.
+// An outage makes a broker fail at the first request with a key, once it is armed. A second broker, which leads nothing, fails
+// when the outage is total.
 type outage struct {
-	key          kmsg.Key
-	state        string // "down" or "paused"
-	armed, begun atomic.Bool
+	key                 kmsg.Key
+	state               string // "down" or "paused"
+	armed, begun, total atomic.Bool
 }
 
 func (o *outage) brokers() []console.Node {
-	if o.begun.Load() {
-		return []console.Node{{ID: 1, State: o.state}}
-	}
-	return []console.Node{{ID: 1, State: "up"}}
+	states := map[bool]string{false: "up", true: o.state}
+	return []console.Node{{ID: 1, State: states[o.begun.Load()]}, {ID: 2, State: states[o.total.Load()]}}
 }
 
 // failingConn is a connection to the broker of an outage.
@@ -79,14 +78,16 @@ func checkReadingInOutage(t *testing.T, o *outage) {
 	before := fetchJSON[console.State](t, page, "/api/state")
 	succeed(t, client.ProduceSync(t.Context(), kgo.StringRecord("unread")).FirstErr())
 	o.armed.Store(true)
+	if fetchJSON[console.State](t, page, "/api/state"); !o.begun.Load() {
+		t.Fatal("the reading sent no such request")
+	}
+	o.total.Store(true)
 
-	for _, when := range []string{"at the outage", "afterwards"} {
-		s := fetchJSON[console.State](t, page, "/api/state")
-		if !s.Stale || s.Event != before.Event || len(s.Topics) != 1 {
-			t.Fatalf("%s: stale %t, event %d and %d topics; want true, %d and 1", when, s.Stale, s.Event, len(s.Topics), before.Event)
-		}
-		if got, want := formatPartition(s.Topics[0].Partitions[0]), "lso=1 hw=1 leo=1 0-0:plain =read"; got != want {
-			t.Errorf("%s: the log is %q, want %q", when, got, want)
-		}
+	s := fetchJSON[console.State](t, page, "/api/state")
+	if !s.Stale || s.Event != before.Event || len(s.Topics) != 1 {
+		t.Fatalf("stale %t, event %d and %d topics; want true, %d and 1", s.Stale, s.Event, len(s.Topics), before.Event)
+	}
+	if got, want := formatPartition(s.Topics[0].Partitions[0]), "lso=1 hw=1 leo=1 0-0:plain =read"; got != want {
+		t.Errorf("the log is %q, want %q", got, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -106,7 +107,7 @@ type Server struct {
 	idle   *time.Timer
 	newest atomic.Pointer[cachedState]
 
-	lastRead *State        // the newest that the brokers have responded to; guarded by viewMu, and kept when the server is idle
+	lastRead *State        // the newest during which no broker changed its state; guarded by viewMu, and kept when the server is idle
 	surveyor *surveyor     // guarded by viewMu, like view
 	changes  atomic.Uint64 // counts the requests that may have changed the cluster
 }
@@ -276,10 +277,13 @@ func (s *Server) fresh() []byte {
 // refresh queries the cluster, and caches and returns the State as JSON. The caller must hold viewMu. The query uses
 // the server's context, not a request's, because other requests may wait for it.
 func (s *Server) refresh() ([]byte, error) {
+	brokers := s.cfg.brokers()
 	state, err := s.query()
 	switch {
 	case err == nil:
-		s.lastRead = state
+		if slices.Equal(brokers, s.cfg.brokers()) { // a broker that fails during the query leaves gaps that no event fills
+			s.lastRead = state
+		}
 	case errors.Is(err, errNoBroker) || s.cfg.hasOutage():
 		state = s.staleState()
 	default:
@@ -294,8 +298,7 @@ func (s *Server) refresh() ([]byte, error) {
 	return text, nil
 }
 
-// query returns the State according to the brokers. It fails if the last of them stops responding meanwhile, because the State
-// would lack whatever was not yet read. The caller must hold viewMu.
+// query returns the State according to the brokers. The caller must hold viewMu.
 func (s *Server) query() (*State, error) {
 	if s.cfg.allSilent() {
 		return nil, errNoBroker
@@ -305,11 +308,7 @@ func (s *Server) query() (*State, error) {
 	if err := s.connect(); err != nil {
 		return nil, err
 	}
-	state, err := s.view.state(ctx)
-	if s.cfg.allSilent() {
-		return nil, errNoBroker
-	}
-	return state, err
+	return s.view.state(ctx)
 }
 
 // connect creates s.view, which holds the Kafka client that queries the cluster, if there is none, and restarts the
