@@ -36,6 +36,27 @@ func TestThePageWorksWhileItsOnlyBrokerDoesNot(t *testing.T) {
 	}
 }
 
+// A deletion is followed by events about the leaders and readers that it has ended. Without a broker, no snapshot corrects them.
+func TestADeletedTopicStaysAwayWhileNoBrokerRuns(t *testing.T) {
+	t.Parallel()
+	for _, end := range [][]string{{"topic", "delete", topic}, {"reset"}} {
+		t.Run(end[0], func(t *testing.T) {
+			b := dev(t, "--faults", "--topic", topic+":1")
+			tb := open(t, browse(t), b.Console+"#view=logs", looks[2])
+			tb.until(t, patience, "the topic", `document.querySelector('[data-partition="orders-0"]')`)
+			eval[any](t, tb, `window.realFetch = fetch, window.fetch = () => new Promise(() => {}), 0`) // it asks for no further reading
+			printed(t, b, end...)
+			await[bool](t, tb, `realFetch('api/cluster', { method: 'POST', headers: { 'Content-Type': 'application/json' },
+				body: '{"do": "kill", "node": 1}' }).then(response => response.ok)`)
+			fresh := open(t, browse(t), b.Console+"#view=logs", looks[2])
+			fresh.until(t, patience, "all events", `document.body.innerText.includes('Broker 1 was killed')`)
+			if eval[bool](t, fresh, `document.querySelector('[data-partition="orders-0"]') !== null`) {
+				t.Error("the page shows the deleted topic")
+			}
+		})
+	}
+}
+
 func TestABrokerHasOneState(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")

@@ -73,6 +73,7 @@ const moves = {
     o.lag = lagOf(o, partitionOf(state, e).hw)
   },
   leader(state, e) {
+    if (!(e.leader >= 0) && !hasTopic(state, e)) return
     const p = partitionOf(state, e)
     if (e.leader_epoch < p.leader_epoch || onlyLostContact(state, p, e)) return
     Object.assign(p, { leader: e.leader ?? -1, leader_epoch: e.leader_epoch })
@@ -82,9 +83,10 @@ const moves = {
     }
   },
   reader(state, e) {
+    if (!isReading(e) && !hasTopic(state, e)) return
     const p = partitionOf(state, e)
     p.readers = (p.readers ?? []).filter(r => r.node !== e.node || r.connection !== e.connection)
-    if (e.state !== 'follower' && e.state !== 'leader') return
+    if (!isReading(e)) return
     p.readers.push({ client: e.client ?? '', rack: e.rack ?? '', node: e.node, connection: e.connection })
     p.readers.sort((a, b) => a.client === b.client ? a.node - b.node : a.client < b.client ? -1 : 1)
   },
@@ -97,6 +99,12 @@ const moves = {
     for (const p of state.topics.flatMap(t => t.partitions)) p.readers &&= p.readers.filter(r => r.node !== e.node)
   },
 }
+
+// hasTopic reports whether a state has the topic of an event. The events that end a leadership or a reading must not add it, because
+// they also follow its deletion.
+const hasTopic = (state, e) => state.topics.some(t => t.name === e.topic)
+
+const isReading = e => e.state === 'follower' || e.state === 'leader'
 
 // onlyLostContact reports whether a leader event is that of a follower which does not know a leader that is still running. Each
 // replica of a broker that stops or is cut off emits one.
