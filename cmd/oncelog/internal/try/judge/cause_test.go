@@ -57,7 +57,7 @@ var (
 	otherCommit = story.Line{API: "OffsetCommit", Parts: []story.Part{{Topic: "orders", Partition: 1, Offset: 2}}}
 )
 
-// A client leaves a revoked partition out of its commits, whenever the program writes the results of its records.
+// A client leaves a revoked partition out of a commit without explicit offsets, whenever the program writes its results.
 func TestACommitWithoutARevokedPartitionHidesNoCause(t *testing.T) {
 	for name, rebalance := range map[string][]story.Line{
 		"classic":            {rejoin, synced},
@@ -71,6 +71,25 @@ func TestACommitWithoutARevokedPartitionHidesNoCause(t *testing.T) {
 			if got := e.doubled("a", "receipts"); got != "output-and-offset-apart" {
 				t.Errorf("%s, written after %d of its requests: the cause is %q, want output-and-offset-apart", name, at, got)
 			}
+		}
+	}
+}
+
+// A rebalance does not explain a commit without the record's partition if the program has made such a commit before.
+func TestAProgramThatOmitsPartitionsHasAnotherMistake(t *testing.T) {
+	earlier := writeOf("b", story.Line{})
+	for name, c := range map[string]struct {
+		first []story.Line
+		want  string
+	}{
+		"it commits what it has written":  {[]story.Line{earlier, commitUpTo(1, story.Line{})}, "output-and-offset-apart"},
+		"it omits what it has written":    {[]story.Line{earlier, otherCommit}, ""},
+		"it omits what it writes later":   {[]story.Line{otherCommit, earlier}, "output-and-offset-apart"},
+		"it omits that after a rebalance": {[]story.Line{earlier, rejoin, synced, otherCommit}, "output-and-offset-apart"},
+	} {
+		e := observed("bac", append(c.first, rejoin, synced, write(story.Line{}), otherCommit, refetched, write(story.Line{Program: 2}))...)
+		if got := e.doubled("a", "receipts"); got != c.want {
+			t.Errorf("%s: the cause is %q, want %q", name, got, c.want)
 		}
 	}
 }

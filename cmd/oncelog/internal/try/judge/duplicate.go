@@ -90,21 +90,37 @@ func (e *Observation) rebalancedBeforeCommit(key string, first, next *story.Line
 	}
 	delivery := cmp.Or(e.last(func(l *story.Line) bool { return precedes(l, first) && l.Delivers(key) }), first)
 	reassigned := next.Program != first.Program || e.has(func(l *story.Line) bool { return follows(l, delivery) && l.Joins })
+	omitsPartitions := e.omitsPartitions(first.Program)
 	return reassigned && !e.has(func(l *story.Line) bool {
 		leavesPending := func(r *kgo.Record) bool {
-			return !covers(l, r) && (setsOffsetOf(l, r) || e.mayLosePartitions(delivery, l))
+			return !covers(l, r) && (setsOffsetOf(l, r) || !omitsPartitions && e.mayLosePartitions(delivery, l))
 		}
 		return follows(l, first) && l.Commits() && e.applied(l) && !slices.ContainsFunc(e.recordsOf(key), leavesPending)
 	})
 }
 
 // mayLosePartitions reports whether the instance that sent commit took part in a rebalance between delivery and commit. A client
-// leaves revoked partitions out of its commits.
+// leaves revoked partitions out of a commit, unless the program names the offsets.
 func (e *Observation) mayLosePartitions(delivery, commit *story.Line) bool {
 	return e.has(func(l *story.Line) bool {
 		// A story has only those heartbeats that a fault has hit, or whose response has an error or an assignment.
 		rebalances := l.Joins || l.API == "SyncGroup" || l.API == "ConsumerGroupHeartbeat"
 		return rebalances && l.Program == commit.Program && delivery.Ms < l.AnsweredMs && l.Ms < commit.Ms
+	})
+}
+
+// omitsPartitions reports whether the first commit of an instance, before any rebalance, lacks the partition of a record whose
+// result it had written.
+func (e *Observation) omitsPartitions(program int) bool {
+	deliveries := e.lines(func(l *story.Line) bool { return l.Program == program && l.HasRecords() })
+	commits := e.lines(func(l *story.Line) bool { return l.Program == program && l.Commits() })
+	if len(deliveries) == 0 || len(commits) == 0 || e.mayLosePartitions(deliveries[0], commits[0]) {
+		return false
+	}
+	writes := e.lines(func(l *story.Line) bool { return l.Program == program && l.IsWork() && l.Ms < commits[0].Ms })
+	return slices.ContainsFunc(e.Written, func(r *kgo.Record) bool {
+		key := story.Identity(r.Key, r.Value)
+		return !setsOffsetOf(commits[0], r) && slices.ContainsFunc(writes, func(l *story.Line) bool { return names(l, key) })
 	})
 }
 
