@@ -74,6 +74,21 @@ func TestFollowerIgnoresLateNotices(t *testing.T) {
 	})
 }
 
+// During a transfer, the old leader can still respond to the candidate that it leads. The winner must not name it until it is
+// ready, or its coordinators would send clients away.
+func TestWinnerForgetsItsPredecessor(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+		p, epoch := c.partition(3), lead.Leadership().Epoch
+		o, g := &p.proposer, p.group.Load()
+		o.stepDown(g, errNotLeader) // as when it becomes a candidate
+		o.acceptLeader(1, epoch)
+		o.becomeLeader(&leaderTerm{group: g, term: uint64(epoch) + 1})
+		if got, want := p.Leadership(), (Leadership{Leader: -1, Epoch: epoch}); got != want {
+			t.Errorf("%+v, want %+v", got, want)
+		}
+	})
+}
+
 // A response does not count as a follower's progress if the follower may have lost or replaced the entries since.
 func TestLateResponseIsNoProgress(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -28,6 +28,9 @@ func (o *proposer) becomeLeader(lead *leaderTerm) {
 		return
 	}
 	o.lead, o.refusal = lead, nil
+	if l := o.view.Load().leadership; l.Leader >= 0 && l.Leader != o.p.node.cfg.NodeID { // it responded to a query during the election
+		o.publishNoLeaderLocked()
+	}
 }
 
 // stepDown ends this replica's leadership of g, if any, and fails the pending proposals with err. The leader is then
