@@ -106,6 +106,16 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 	}
 }
 
+// While input arrives, a rebalance rarely falls between a program's write and its commit. Again shows such a duplicate anyway.
+func TestADuplicateOfARareRebalanceIsRepeated(t *testing.T) {
+	t.Parallel()
+	r, o := tryOnly(t, "after", "rebalance-amid-input")
+	r.Tried[1].Outcome, r.Tried[1].Effects = verdict.Broken, []judge.Wrong{{Effect: "receipts", Doubled: []string{"order-12"}}}
+	if again, err := Again(t.Context(), o, r, 2); err != nil || again.Outcome != verdict.Broken {
+		t.Errorf("%s: %s (%v), want a duplicate", again.What, again.Result(), err)
+	}
+}
+
 // If the program under test no longer loses a record at a repeated failure, reproduce makes three attempts, reports
 // each to Options.Progress, and returns the outcome Kept.
 func TestEachAttemptIsTold(t *testing.T) {

@@ -29,20 +29,31 @@ type repetition struct {
 	dir    string                         // contains the files of the latest attempt
 	run    func(plan.Failure) verdict.Run // runs one attempt
 	judged int                            // judged attempts, including those before reproduce switched to another failure
-	other  *verdict.Run                   // the first attempt whose harm differs from that of was; its files are in asideDir()
+	other  *verdict.Run                   // the result if no later attempt repeats the harm of was; its files are in asideDir()
+	forced *plan.Failure                  // forces the race that the failure of was leaves to chance; nil if there is none
 }
 
 func (s *session) repetition(ctx context.Context, dir string, was *verdict.Run) *repetition {
-	return &repetition{session: s, was: was, dir: dir, run: func(f plan.Failure) verdict.Run { return s.runOne(ctx, dir, was.N, f) }}
+	return &repetition{
+		session: s, was: was, dir: dir, run: func(f plan.Failure) verdict.Run { return s.runOne(ctx, dir, was.N, f) },
+		forced: plan.RebalanceAmidWork(was.Failure, &s.result.Learned, &s.result.Settings),
+	}
 }
 
 func (p *repetition) asideDir() string { return p.dir + "-aside" }
 
-// repeat reruns the program under test with the injected failure f, or with its fallback atCommit. It returns the
-// attempt that reproduced the original harm, such as lost or duplicate records, or else one that did other harm, or
-// else the last one. The files of that attempt are left in p.dir.
+// repeat reruns the program under test with the injected failure f, or with its fallback atCommit, and with p.forced if
+// these do no harm. It returns the attempt that reproduced the original harm, such as lost or duplicate records, or else
+// one of f that did other harm, or else the last one of f. The files of that attempt are left in p.dir.
 func (p *repetition) repeat(ctx context.Context, f, atCommit plan.Failure) (verdict.Run, error) {
 	r := p.reproduce(ctx, f, atCommit)
+	isHarmless := r.Outcome == verdict.Kept && p.other == nil
+	if isHarmless && p.was.Outcome == verdict.Broken && p.forced != nil {
+		if err := p.setAside(r); err != nil {
+			return r, err
+		}
+		r = p.attempt(ctx, *p.forced, *p.forced)
+	}
 	if repeats(&r, p.was) || p.other == nil {
 		r.Attempts = p.judged
 		return r, os.RemoveAll(p.asideDir())
@@ -125,6 +136,11 @@ func (p *repetition) keepHarm(r verdict.Run) error {
 	if r.Outcome != verdict.Broken || p.other != nil {
 		return nil
 	}
+	return p.setAside(r)
+}
+
+// setAside saves r, the latest attempt, and its files from later attempts.
+func (p *repetition) setAside(r verdict.Run) error {
 	if err := replaceDir(p.asideDir(), p.dir); err != nil {
 		return err
 	}

@@ -84,6 +84,37 @@ func TestAttempts(t *testing.T) {
 	}
 }
 
+// A rebalance that did its harm by chance is repeated at a held write. If that does not do the same harm, the result is that
+// of the original failure.
+func TestARaceIsForcedIfItDoesNotRecur(t *testing.T) {
+	byChance, forced := plan.Failure{Act: "rebalance-amid-input"}, plan.Failure{Act: plan.RebalanceAtWrite}
+	for name, c := range map[string]struct {
+		was            byte
+		script         string
+		made, returned int
+		by             plan.Failure
+	}{
+		"a run without harm":      {'k', "kd", 1, 1, byChance},
+		"it recurs":               {'d', "kd", 2, 2, byChance},
+		"it is forced":            {'d', "kkkd", 4, 4, forced},
+		"a loss is forced":        {'l', "kkkkl", 5, 5, forced},
+		"repaired":                {'d', "k", 6, 3, byChance},
+		"the write is missed":     {'d', "kkkm", 6, 3, byChance},
+		"other harm at the write": {'d', "kkkl", 6, 3, byChance},
+		"other harm by chance":    {'d', "klkd", 3, 2, byChance},
+	} {
+		p, made := scripted(t, outcomes[c.was], c.script)
+		p.forced = &forced
+		r, err := p.repeat(t.Context(), byChance, byChance)
+		if err != nil || *made != c.made || r.N != c.returned || r.Failure != c.by {
+			t.Errorf("%s: attempt %d of %d by %s, %v; want %d of %d by %s", name, r.N, *made, r.Failure.Act, err, c.returned, c.made, c.by.Act)
+		}
+		if story, err := verdict.ReadStory(p.dir); err != nil || story[0].Ms != float64(r.N) {
+			t.Errorf("%s: the story is %v, %v; want that of attempt %d", name, story, err, r.N)
+		}
+	}
+}
+
 // A client may choose the partition at random, so a repetition that misses the request of one partition aims at any.
 func TestAMissedPartitionGivesWayToThePlannedStep(t *testing.T) {
 	planned := plan.Failure{Act: plan.KillBefore, Step: story.Step{API: "Produce", Topic: "receipts", Nth: 2}}

@@ -71,7 +71,7 @@ func TestProgramsThatLogIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	if run, err := Again(t.Context(), Options{Store: store}, again, r.Effects[0].DoubledRun); err != nil || run.Outcome != verdict.Broken {
-		t.Errorf("again: %s, %v", run.Result(), err)
+		t.Errorf("again: %s: %s, %v", run.What, run.Result(), err)
 	}
 	err = filepath.WalkDir(store.Dir, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

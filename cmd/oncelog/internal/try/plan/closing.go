@@ -31,14 +31,32 @@ func closingFailures(l *Learned, s *config.Settings, planned []Failure) (all []F
 	if len(writes) > 0 && reads(nil, l, s) && l.Kinds["EndTxn"] == 0 {
 		all = append(all, Failure{Act: RejectOvertaken, Step: writes[0]})
 	}
-	rebalancesAtWrite := func(f Failure) bool { return f.Act == "rebalance" && f.Step.API == "Produce" }
-	if len(writes) > 0 && StaysInGroup(nil, l, s) && !slices.ContainsFunc(planned, rebalancesAtWrite) {
+	if len(writes) > 0 && StaysInGroup(nil, l, s) && !slices.ContainsFunc(planned, Failure.rebalancesAtWrite) {
 		all = append(all, Failure{Act: RebalanceAtWrite, Step: writes[0]})
 	}
 	if at := slices.IndexFunc(writes, func(w story.Step) bool { return !slices.Contains(l.LeaderAcked, w.Topic) }); at >= 0 {
 		all = append(all, Failure{Act: TimedOut, Step: writes[at]})
 	}
 	return all
+}
+
+// rebalancesAtWrite reports whether a second instance joins in f while a write of the first is held.
+func (f Failure) rebalancesAtWrite() bool {
+	return (f.Act == "rebalance" || f.Act == RebalanceAtWrite) && f.Step.API == "Produce"
+}
+
+// RebalanceAmidWork returns the rebalance of the default plan that holds a write, if f is a rebalance that holds none. The held
+// write keeps the program at work while the rebalance begins, which f leaves to chance. It returns nil for all other failures, or if
+// the plan has no such rebalance.
+func RebalanceAmidWork(f Failure, l *Learned, s *config.Settings) *Failure {
+	if f.Act != "rebalance" && f.Act != "rebalance-amid-input" || f.rebalancesAtWrite() {
+		return nil
+	}
+	planned := Planned(l, s)
+	if at := slices.IndexFunc(planned, Failure.rebalancesAtWrite); at >= 0 {
+		return &planned[at]
+	}
+	return nil
 }
 
 // takesAnyInput reports whether the user has left the input to oncelog, and has named nothing outside Kafka that more keys could upset.
