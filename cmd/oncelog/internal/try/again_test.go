@@ -106,13 +106,18 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 	}
 }
 
-// While input arrives, a rebalance rarely falls between a program's write and its commit. Again shows such a duplicate anyway.
+// Whether a rebalance falls between a program's write and its commit depends on a race. Again shows such a duplicate anyway.
 func TestADuplicateOfARareRebalanceIsRepeated(t *testing.T) {
 	t.Parallel()
-	r, o := tryOnly(t, "after", "rebalance-amid-input")
-	r.Tried[1].Outcome, r.Tried[1].Effects = verdict.Broken, []judge.Wrong{{Effect: "receipts", Doubled: []string{"order-12"}}}
-	if again, err := Again(t.Context(), o, r, 2); err != nil || again.Outcome != verdict.Broken {
-		t.Errorf("%s: %s (%v), want a duplicate", again.What, again.Result(), err)
+	for _, act := range []plan.Act{"rebalance-amid-input", plan.RebalanceAtWrite} {
+		t.Run(string(act), func(t *testing.T) {
+			t.Parallel()
+			r, o := tryOnly(t, "commits batch", act)
+			r.Tried[1].Outcome, r.Tried[1].Effects = verdict.Broken, []judge.Wrong{{Effect: "receipts", Doubled: []string{"order-12"}}}
+			if again, err := Again(t.Context(), o, r, 2); err != nil || again.Outcome != verdict.Broken {
+				t.Errorf("%s: %s (%v), want a duplicate", again.What, again.Result(), err)
+			}
+		})
 	}
 }
 

@@ -36,7 +36,7 @@ type repetition struct {
 func (s *session) repetition(ctx context.Context, dir string, was *verdict.Run) *repetition {
 	return &repetition{
 		session: s, was: was, dir: dir, run: func(f plan.Failure) verdict.Run { return s.runOne(ctx, dir, was.N, f) },
-		forced: plan.RebalanceAmidWork(was.Failure, &s.result.Learned, &s.result.Settings),
+		forced: plan.ForcedRebalance(was.Failure, &s.result.Learned, &s.result.Settings),
 	}
 }
 
@@ -52,7 +52,10 @@ func (p *repetition) repeat(ctx context.Context, f, atCommit plan.Failure) (verd
 		if err := p.setAside(r); err != nil {
 			return r, err
 		}
-		r = p.attempt(ctx, *p.forced, *p.forced)
+		judged := p.judged
+		if r = p.attempt(ctx, *p.forced, *p.forced); !repeats(&r, p.was) {
+			p.judged = judged // The result speaks only of f.
+		}
 	}
 	if repeats(&r, p.was) || p.other == nil {
 		r.Attempts = p.judged

@@ -87,7 +87,7 @@ func TestAttempts(t *testing.T) {
 // A rebalance that did its harm by chance is repeated at a held write. If that does not do the same harm, the result is that
 // of the original failure.
 func TestARaceIsForcedIfItDoesNotRecur(t *testing.T) {
-	byChance, forced := plan.Failure{Act: "rebalance-amid-input"}, plan.Failure{Act: plan.RebalanceAtWrite}
+	byChance, forced := plan.Failure{Act: "rebalance-amid-input"}, plan.Failure{Act: plan.RebalancePastWrite}
 	for name, c := range map[string]struct {
 		was            byte
 		script         string
@@ -108,6 +108,9 @@ func TestARaceIsForcedIfItDoesNotRecur(t *testing.T) {
 		r, err := p.repeat(t.Context(), byChance, byChance)
 		if err != nil || *made != c.made || r.N != c.returned || r.Failure != c.by {
 			t.Errorf("%s: attempt %d of %d by %s, %v; want %d of %d by %s", name, r.N, *made, r.Failure.Act, err, c.returned, c.made, c.by.Act)
+		}
+		if r.Outcome == verdict.Kept && r.Attempts > maxAttempts {
+			t.Errorf("%s: %d attempts are said to have done no harm", name, r.Attempts)
 		}
 		if story, err := verdict.ReadStory(p.dir); err != nil || story[0].Ms != float64(r.N) {
 			t.Errorf("%s: the story is %v, %v; want that of attempt %d", name, story, err, r.N)

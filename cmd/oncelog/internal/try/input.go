@@ -85,6 +85,7 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 		return err
 	}
 	atWork := t.learned.IsFirst(f.Step) && (f.Step.API == "Produce" || f.Step.Service != "") // a later step may need all the input
+	rebalancesAtWrite := f.Act == plan.RebalanceAtWrite || f.Act == plan.RebalancePastWrite
 	switch {
 	case k.Transactional:
 		if err := t.arrangeTransactions(ctx); err != nil {
@@ -98,7 +99,7 @@ func (t *trial) arrange(ctx context.Context, f plan.Failure) error {
 		t.withheld = lastOfEachPartition(t.input, t.partitionOf, backlogParts)
 	case k.Arriving:
 		t.withheld = t.input[len(t.input)-len(t.input)*2/3:]
-	case k.Survived && atWork && t.learned.Stays, k.Second && atWork && f.Step.Service != "", f.Act == plan.RebalanceAtWrite:
+	case k.Survived && atWork && t.learned.Stays, k.Second && atWork && f.Step.Service != "", rebalancesAtWrite:
 		// After an error, a restart would otherwise repair what the next commit loses.
 		t.withheld = lastOfEachPartition(t.input, t.partitionOf, 4)
 	}

@@ -61,6 +61,8 @@ var performs = map[plan.Act]func(*trial, context.Context, *program, *injection) 
 	"rebalance-amid-input": (*trial).rebalanceAmidInput,
 	plan.Pause:             (*trial).pauseBriefly,
 	plan.LongPause:         (*trial).pauseForSession,
+
+	plan.RebalancePastWrite: (*trial).rebalancePastWrite,
 }
 
 // perform starts the program under test, waits until it sends the request that f targets, and injects the failure f.

@@ -104,6 +104,27 @@ func (t *trial) rebalanceAtWrite(ctx context.Context, p *program, in *injection)
 	return t.rebalance(ctx, p, in)
 }
 
+// rebalancePastWrite is like rebalanceAtWrite, but holds the write until the second instance fetches. If p keeps its partitions
+// until its work is done, that cannot happen, so the wait is bounded.
+func (t *trial) rebalancePastWrite(ctx context.Context, p *program, in *injection) error {
+	if err := t.feedWithheld(ctx, len(t.withheld)); err != nil {
+		return err
+	}
+	moved := t.watchTakeover(p)
+	if err := t.joinSecond(ctx, p); err != nil {
+		return err
+	}
+	if _, err := waitFor(ctx, heartbeat, moved); err != nil {
+		return err
+	}
+	return in.release()
+}
+
+// watchTakeover returns a channel that is closed when another instance than p fetches.
+func (t *trial) watchTakeover(p *program) <-chan struct{} {
+	return t.cluster.traffic.watch(func(l *story.Line) bool { return l.Program != p.number && story.IsFetch(l.API) })
+}
+
 // rebalanceAmidInput has a second instance join while input arrives. It holds the heartbeat by which the first instance
 // learns of the rebalance until that instance works on new records, so its transaction is open when it loses partitions.
 func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection) error {
@@ -111,7 +132,7 @@ func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection
 		return err
 	}
 	traffic := t.cluster.traffic
-	moved := traffic.watch(func(l *story.Line) bool { return l.Program != p.number && story.IsFetch(l.API) })
+	moved := t.watchTakeover(p)
 	held, err := t.injectRule(ctx, p.faults, "hold api=Heartbeat,ConsumerGroupHeartbeat,ShareGroupHeartbeat")
 	if err != nil {
 		return err

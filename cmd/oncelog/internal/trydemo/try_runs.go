@@ -32,7 +32,8 @@ func tryAgainCommand(a *cli.App) *cobra.Command {
 		Use:   "again RUN",
 		Short: "Repeat a run, with the same failure",
 		Long: `Repeat one run of oncelog try: the program starts as it did then, and the same failure
-happens at the same step. Use it to see whether a change has helped.
+happens at the same step. If a rebalance does no harm this time, it is also tried with
+a write that is held for longer. Use it to see whether a change has helped.
 
 Exit codes: 0: every record was processed once. 1: records were lost or duplicated again, a
 value differs, the program stops, or the run could not be judged.

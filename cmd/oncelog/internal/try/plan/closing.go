@@ -45,16 +45,15 @@ func (f Failure) rebalancesAtWrite() bool {
 	return (f.Act == "rebalance" || f.Act == RebalanceAtWrite) && f.Step.API == "Produce"
 }
 
-// RebalanceAmidWork returns the rebalance of the default plan that holds a write, if f is a rebalance that holds none. The held
-// write keeps the program at work while the rebalance begins, which f leaves to chance. It returns nil for all other failures, or if
-// the plan has no such rebalance.
-func RebalanceAmidWork(f Failure, l *Learned, s *config.Settings) *Failure {
-	if f.Act != "rebalance" && f.Act != "rebalance-amid-input" || f.rebalancesAtWrite() {
+// ForcedRebalance returns the failure that moves the partitions amid the program's work, which the rebalance f leaves to chance. It
+// returns nil if f is no rebalance, or if the default plan has none at a write.
+func ForcedRebalance(f Failure, l *Learned, s *config.Settings) *Failure {
+	if !slices.Contains(Rebalances, f.Act) {
 		return nil
 	}
 	planned := Planned(l, s)
 	if at := slices.IndexFunc(planned, Failure.rebalancesAtWrite); at >= 0 {
-		return &planned[at]
+		return &Failure{Act: RebalancePastWrite, Step: planned[at].Step}
 	}
 	return nil
 }

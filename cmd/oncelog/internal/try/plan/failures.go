@@ -91,7 +91,12 @@ const (
 	RejectOvertaken  Act = "reject-overtaken"
 	RebalanceAtWrite Act = "rebalance-at-write"
 	TimedOut         Act = "timed-out"
+
+	RebalancePastWrite Act = "rebalance-past-write"
 )
+
+// Rebalances are the failures in which a second instance joins, and the first goes on.
+var Rebalances = []Act{"rebalance", "rebalance-amid-input", RebalanceAtWrite, RebalancePastWrite}
 
 // A Kind defines one kind of failure. A program that the failure kills or stops is restarted.
 type Kind struct {

@@ -32,6 +32,7 @@ var gaps = []struct{ acts, apis, why string }{
 	{"kill-uncommitted kill-new-group", rest, "they concern offsets that are not yet committed, and begin with the first Fetch"},
 	{"restart", rest, "no request is under way; the fetch only shows that the input has arrived"},
 	{"restart-quiet reject-backlog reject-overtaken rebalance-at-write timed-out", rest, "closingFailures chooses the step with which they begin"},
+	{"rebalance-past-write", rest, "it takes its step from the rebalance at a write"},
 	{"expire-locks", rest, "an expired lock shows only in the acknowledgement"},
 	{"txn-input", rest, "nothing fails; the fetch only shows that the input has arrived"},
 	{"down down-long down-killed down-stopped unavailable throttled", broker + "Post",

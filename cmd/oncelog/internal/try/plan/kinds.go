@@ -419,6 +419,15 @@ var kinds = []Kind{
 		Second:  true,
 		Closing: true,
 	},
+	{ // The same, but the program cannot finish its work before the partitions have moved. Only the repetition of a rebalance has it.
+		act:     RebalancePastWrite,
+		what:    "a second instance joined, and had time to take over, while %s was under way",
+		Needs:   needs(judge.NeedsRebalance),
+		Rank:    2,
+		rule:    "hold",
+		Second:  true,
+		Closing: true,
+	},
 	{ // The client takes an error for neither a success nor a failure. Kafka responds like this if its followers are slow.
 		act:      TimedOut,
 		what:     "the broker stored %s, but responded with REQUEST_TIMED_OUT",

@@ -30,7 +30,7 @@ var families = []family{
 	}, sawChange(story.Killed)},
 	{"shutdowns", []plan.Act{"stop", "down-stopped", "reject-stopped", plan.TxnInputStop}, sawChange(story.Interrupted)},
 	{"pauses", []plan.Act{plan.Pause, plan.LongPause}, sawChange(story.Paused)},
-	{"rebalances", []plan.Act{"rebalance", "rebalance-amid-input", plan.RebalanceAtWrite}, func(r *Run) bool { return r.shows(judge.Rebalance) }},
+	{"rebalances", plan.Rebalances, func(r *Run) bool { return r.shows(judge.Rebalance) }},
 	{"lost requests", []plan.Act{"lose-request"}, nil},
 	{"lost responses", []plan.Act{"lose-response"}, nil},
 	{"rejected writes", []plan.Act{"reject", "reject-long", plan.RejectOvertaken}, nil},
