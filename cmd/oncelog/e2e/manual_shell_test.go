@@ -81,7 +81,7 @@ func (s *manualShell) run(ctx context.Context, script string) (_ string, err err
 		}
 		s.addresses[m[1]] = address
 		_, port, _ := strings.Cut(address, ":")
-		script = startedBroker.ReplaceAllString(script, "--start 'oncelog dev --port "+port)
+		script = startedBroker.ReplaceAllString(script, "--start 'oncelog dev --console-port 0 --port "+port) // only port is reserved
 	}
 	script = localAddress.ReplaceAllStringFunc(script, func(shown string) string {
 		_, port, _ := strings.Cut(shown, ":")
