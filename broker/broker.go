@@ -337,7 +337,7 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 }
 
 // Close stops the broker. In a cluster, it first transfers its leaderships, and refers connected
-// clients to the new leaders for up to 500 ms. It then stops accepting connections, ends waiting
+// clients to the new leaders for up to 1.5 s. It then stops accepting connections, ends waiting
 // requests, and lets requests in progress finish until ctx is done. Further calls do nothing.
 func (b *Broker) Close(ctx context.Context) error {
 	b.life.closing.Lock()

@@ -14,7 +14,9 @@ import (
 // (Sender._maybe_send_pending_request). So the time must cover the gap between two such requests of
 // a busy producer: a short pause between transactions, or a Produce that follows its leader. Each
 // attempt of that Produce, and each of its Metadata requests, can wait 100 ms (retry_backoff_ms).
-const lingerTime = 500 * time.Millisecond
+// It must also cover the FindCoordinator that follows, because aiokafka's producer fails for good if
+// that connection closes (Sender._find_coordinator). On a busy machine, all this can take a second.
+const lingerTime = 1500 * time.Millisecond
 
 // lingerPoll is the interval at which linger checks whether it can end early.
 const lingerPoll = 5 * time.Millisecond

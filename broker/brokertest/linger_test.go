@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// busyGap is the longest time between two requests of a busy client to its coordinator.
-	busyGap = 400 * time.Millisecond
+	// busyGap is the longest time between two requests of a busy client to its coordinator, on a loaded machine.
+	busyGap = 1200 * time.Millisecond
 	// promptStop is the longest virtual time of a stop that waits for no client.
 	promptStop = 100 * time.Millisecond
 )
