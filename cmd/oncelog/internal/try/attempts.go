@@ -30,7 +30,7 @@ type repetition struct {
 	run    func(plan.Failure) verdict.Run // runs one attempt
 	judged int                            // judged attempts, including those before reproduce switched to another failure
 	other  *verdict.Run                   // the result if no later attempt repeats the harm of was; its files are in asideDir()
-	forced *plan.Failure                  // forces the race that the failure of was leaves to chance; nil if there is none
+	forced *plan.Failure                  // a rebalance during a held write, to try if the original rebalance does no harm; may be nil
 }
 
 func (s *session) repetition(ctx context.Context, dir string, was *verdict.Run) *repetition {
@@ -54,7 +54,7 @@ func (p *repetition) repeat(ctx context.Context, f, atCommit plan.Failure) (verd
 		}
 		judged := p.judged
 		if r = p.attempt(ctx, *p.forced, *p.forced); !repeats(&r, p.was) {
-			p.judged = judged // The result speaks only of f.
+			p.judged = judged // Attempts counts only those with f.
 		}
 	}
 	if repeats(&r, p.was) || p.other == nil {
