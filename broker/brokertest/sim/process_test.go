@@ -31,6 +31,11 @@ var resultFile = flag.String("result", "", "the file for the result of TestChild
 // hasOverlay reports whether the test was built with the overlay of ../internal/repeatable.
 func hasOverlay() bool { return strings.HasSuffix(runtime.Version(), " repeatable") }
 
+// repeatableEnv returns the variables with which the overlay takes its choices from seed.
+func repeatableEnv(seed uint64) []string {
+	return []string{"GOMAXPROCS=1", "GOGC=off", fmt.Sprint("ONCELOG_SCHEDULE=", seed)}
+}
+
 // memoryLimit is the size at which a repeatable run must collect garbage. A full disk beside a start on the slowest disk can leave
 // partitions without a leader for minutes, and the replicas' status queries then allocate more than half of it.
 const memoryLimit = 8 << 30
@@ -90,7 +95,7 @@ func (c child) command(ctx context.Context, file string) *exec.Cmd {
 		"-test.run=^TestChildProcess$", "-result", file, "-seed", fmt.Sprint(c.seed), "-level", logLevel.String())
 	env := []string{"GOMAXPROCS=4", "GOGC=400"}
 	if c.repeatable {
-		env = []string{"GOMAXPROCS=1", "GOGC=off", fmt.Sprint("ONCELOG_SCHEDULE=", c.seed)}
+		env = repeatableEnv(c.seed)
 	}
 	cmd.Env = slices.Concat(os.Environ(), env, []string{fmt.Sprint("GOMEMLIMIT=", memoryLimit), "TZ=UTC"}, c.env)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // which prints all stacks

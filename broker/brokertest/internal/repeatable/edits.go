@@ -46,6 +46,11 @@ var edits = []edit{
 	// The order of maps whose keys contain pointers.
 	{files: "runtime/alg.go", function: "typehash", prologue: "if hash, ok := simHash(t, p, h); ok { return hash }"},
 	{files: "internal/runtime/maps/*.go", call: "Hasher", instead: "simHasher"},
+	// The fast paths for keys of 64 bits hash a pointer themselves, without Hasher.
+	{files: "internal/runtime/maps/runtime_fast64.go", function: "runtime_mapaccess2_fast64",
+		prologue: "if simHashes(typ) { return runtime_mapaccess2(typ, m, abi.NoEscape(unsafe.Pointer(&key))) }"},
+	{files: "internal/runtime/maps/runtime_fast64.go", function: "runtime_mapassign_fast64ptr",
+		prologue: "if simHashes(typ) { return runtime_mapassign(typ, m, abi.NoEscape(unsafe.Pointer(&key))) }"},
 }
 
 // A splice replaces a range of a file.

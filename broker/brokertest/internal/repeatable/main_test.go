@@ -19,6 +19,17 @@ func TestEditsChangeOnlyWhatTheyName(t *testing.T) {
 	}
 }
 
+// The simulator also runs without the overlay, so it does not fail if a new Go has moved a function. This test does.
+func TestTheEditsFitTheInstalledGo(t *testing.T) {
+	src, err := installedSource()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := editedFiles(os.DirFS(src), edits); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAnOverlayThatDoesNotFitIsEmpty(t *testing.T) {
 	src, err := installedSource()
 	if err != nil {
