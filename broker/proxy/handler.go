@@ -12,6 +12,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/notes"
 )
 
@@ -70,9 +71,11 @@ type NewRule struct {
 
 func (h handler) add(w http.ResponseWriter, r *http.Request) {
 	var one NewRule
-	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, 8*fault.MaxRule))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&one); err != nil {
+	err := exactjson.DecodeBody(r, 8*fault.MaxRule, &one)
+	if err == nil && one != (NewRule{Rule: one.Rule}) {
+		err = errors.New("only a response can have id and outcome")
+	}
+	if err != nil {
 		http.Error(w, `send a rule in JSON, such as {"rule": "drop api=Produce"}: `+err.Error(), http.StatusBadRequest)
 		return
 	}

@@ -3,32 +3,30 @@ package textfile
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/phrase"
 )
 
-// DecodeObject decodes the JSON object on one line into v. The line must contain exactly one
-// object, and every field must be known.
-func DecodeObject(line []byte, v any) error {
+// DecodeObject decodes the JSON object on one line into v, as exactjson.Decode does.
+func DecodeObject(line []byte, v any, options ...json.Options) error {
 	line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\uFEFF"))) // each of several concatenated files may have a byte-order mark
 	if !bytes.HasPrefix(line, []byte("{")) {
 		return errors.New(`a line must be a JSON object, {"name": value, ...}`)
 	}
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	switch err := decoder.Decode(v); {
-	case errors.Is(err, io.ErrUnexpectedEOF):
+	err := exactjson.Decode(line, v, options...)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the JSON object does not end on its line; write each object on one line")
-	case err != nil:
-		return err
 	}
-	if rest := line[decoder.InputOffset():]; len(rest) > 0 {
-		return fmt.Errorf("%q follows the JSON object; write each object on a line of its own", phrase.Shorten(string(rest), 40))
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok && json.Valid(line[:syntax.ByteOffset]) {
+		rest := phrase.Shorten(string(line[syntax.ByteOffset:]), 40)
+		return fmt.Errorf("%q follows the JSON object; write each object on a line of its own", rest)
 	}
-	return nil
+	return err
 }
 
 // DecodeDocument decodes a text of at most limit bytes that contains one JSON value into v. Unknown

@@ -133,9 +133,10 @@ type sample struct {
 
 func TestALineHasExactlyOneKnownObject(t *testing.T) {
 	for line, want := range map[string]string{
-		`{"offset":"7"}`:              `cannot unmarshal string`,
+		`{"offset":"7"}`:              `field "offset" has the wrong type`,
+		`{"offset":7,"offset":8}`:     `duplicate object member name "offset"`,
 		`{"ofset":7}`:                 `unknown field "ofset"`,
-		`{"offset":7} {"offset":8}`:   `" {\"offset\":8}" follows the JSON object`,
+		`{"offset":7} {"offset":8}`:   `"{\"offset\":8}" follows the JSON object`,
 		`{"offset":7`:                 `the JSON object does not end on its line`,
 		`{"commit":true "offset":7}`:  `invalid character '"'`,
 		"{\x00\"\x00":                 `invalid character '\x00'`,

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/internal/exactjson"
 )
 
 const (
@@ -97,9 +99,7 @@ func (s *Send) records(number func() uint64) []*kgo.Record {
 // serveSend handles POST /api/records. It produces the records that the body describes, and responds with their offsets or errors.
 func (c *clients) serveSend(w http.ResponseWriter, r *http.Request) {
 	req := newSend()
-	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSend))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(&req)
+	err := exactjson.DecodeBody(r, maxSend, &req)
 	if _, isLarge := errors.AsType[*http.MaxBytesError](err); isLarge {
 		fail(w, http.StatusBadRequest, fmt.Sprintf("the key and the value are too large: they can have at most %d bytes here", maxSend))
 		return

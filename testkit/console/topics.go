@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/internal/exactjson"
 )
 
 const (
@@ -32,9 +33,7 @@ type NewTopic struct {
 // with OnlyNew.
 func (c *clients) serveTopic(w http.ResponseWriter, r *http.Request) {
 	var req NewTopic
-	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSend))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&req); err != nil {
+	if err := exactjson.DecodeBody(r, maxSend, &req); err != nil {
 		fail(w, http.StatusBadRequest, fmt.Sprintf("the body must be JSON, such as {\"topic\": \"orders\", \"partitions\": 3}: %v", err))
 		return
 	}

@@ -114,7 +114,7 @@ func TestThePageSendsARecordAsGiven(t *testing.T) {
 		{`{"topic": "orders", "value": "plain"}`, 400, "the body must be JSON"},
 		{`{"topic": "orders", "headers": {"a": "b"}}`, 400, "headers must be an array"},
 		{`{"topic": "orders", "headers": [` + strings.Repeat("{},", 1000) + `{}]}`, 400, "at most 1000 headers"},
-		{`{"topic": "orders"} {"topic": "orders"}`, 400, "more follows"},
+		{`{"topic": "orders"} {"topic": "orders"}`, 400, "after top-level value"},
 		{`{"topic": "orders", "value": {"text": "{}", "subject": "none"}}`, 400, "the value: "},
 		{`{"topic": "users", "value": {"text": "no key"}}`, 409, "only records with a key"},
 	} {

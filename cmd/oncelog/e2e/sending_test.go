@@ -68,7 +68,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 		"two objects on a line": {"{\"value\":\"1\"}{\"value\":\"2\"}\n", "--input json", cli.ExitUsage, 0,
 			`line 1: "{\"value\":\"2\"}" follows the JSON object; write each object on a line of its own; nothing is stored`},
 		"a number in place": {"{\"value\":\"1\"}\n\n{\"topic\":2}", "--input json", cli.ExitUsage, 1,
-			"line 3: json: cannot unmarshal number into Go struct field"},
+			`line 3: field "topic" has the wrong type`},
 		"Latin-1": {"{\"value\":\"1\"}\n{\"value\":\"M\xfcller\"}", "--input json", cli.ExitUsage, 1,
 			"line 2: not UTF-8, save the file as UTF-8; the record before it is stored"},
 		"no such partition": {"a\nb\n", "-p 7", cli.ExitFailed, 0, "line 1: topic no-such-partition does not exist, " +
@@ -81,7 +81,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 		"control records": {`{"control":"COMMIT","key":null,"value":null}`, "--input json", cli.ExitUsage, 0,
 			"line 1: control records cannot be written; leave out --show-control; nothing is stored"},
 		"a transaction is aborted": {"{\"value\":\"1\"}\n{\"valeu\":\"2\"}", "--input json --txn t-1", cli.ExitUsage, 1,
-			`line 2: json: unknown field "valeu"; transaction t-1 is aborted`},
+			`line 2: unknown field "valeu"; transaction t-1 is aborted`},
 	}) {
 		topic := strings.ReplaceAll(name, " ", "-")
 		code, out, errOut := execute(t, c.in, append(strings.Fields(c.args), "produce", topic, "-b", p.Bootstrap)...)

@@ -91,7 +91,7 @@ func TestDevNamesTheMistakeInAFixture(t *testing.T) {
 	t.Parallel()
 	file := writeFixture(t, shop+"\n\n"+`{"topic": "orders", "valeu": "x"}`)
 	code, _, errOut := execute(t, "", "dev", "--port", "0", "--fixture", file)
-	if want := file + `: line 7: json: unknown field "valeu"`; code != cli.ExitUsage || !strings.Contains(errOut, want) {
+	if want := file + `: line 7: unknown field "valeu"`; code != cli.ExitUsage || !strings.Contains(errOut, want) {
 		t.Errorf("exit %d, %q; want %d and %q", code, errOut, cli.ExitUsage, want)
 	}
 }

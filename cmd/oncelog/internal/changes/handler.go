@@ -14,7 +14,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -23,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/library"
 )
 
@@ -123,15 +123,10 @@ func badRequest(format string, args ...any) error {
 	return statusError{http.StatusBadRequest, fmt.Errorf(format, args...)}
 }
 
-// decode decodes a JSON request body of at most limit bytes into the value that into points to. It rejects unknown
-// fields and trailing data with a 400 error that shows example.
+// decode decodes a JSON request body of at most limit bytes into the value that into points to. An invalid body gets
+// a 400 error that shows example.
 func decode(r *http.Request, limit int64, into any, example string) error {
-	decoder := json.NewDecoder(http.MaxBytesReader(nil, r.Body, limit))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(into)
-	if err == nil && decoder.Decode(new(struct{})) != io.EOF {
-		err = errors.New("more follows the first object")
-	}
+	err := exactjson.DecodeBody(r, limit, into)
 	if _, isLarge := errors.AsType[*http.MaxBytesError](err); isLarge {
 		return badRequest("this is too large: the console takes at most %d MiB in one request", limit>>20)
 	}

@@ -1,10 +1,10 @@
 package changes
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
@@ -31,25 +31,27 @@ type NewRecord struct {
 // NewHeaders are the headers of a NewRecord.
 type NewHeaders []NewHeader
 
-// UnmarshalJSON decodes a JSON array of headers. It fails beyond maxHeaders, because a decoded header needs much more
+// UnmarshalJSONFrom decodes a JSON array of headers. It fails beyond maxHeaders, because a decoded header needs much more
 // memory than its shortest text.
-func (h *NewHeaders) UnmarshalJSON(text []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if first, err := decoder.Token(); err != nil || first != nil && first != json.Delim('[') {
+func (h *NewHeaders) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	switch first, err := decoder.ReadToken(); {
+	case err != nil || first.Kind() == jsontext.KindNull:
+		return err
+	case first.Kind() != jsontext.KindBeginArray:
 		return errors.New("headers must be an array")
 	}
-	for decoder.More() {
+	for decoder.PeekKind() != jsontext.KindEndArray {
 		if len(*h) == maxHeaders {
 			return fmt.Errorf("a record can have at most %d headers here", maxHeaders)
 		}
 		var one NewHeader
-		if err := decoder.Decode(&one); err != nil {
+		if err := json.UnmarshalDecode(decoder, &one); err != nil {
 			return err
 		}
 		*h = append(*h, one)
 	}
-	return nil
+	_, err := decoder.ReadToken()
+	return err
 }
 
 // A NewHeader is a header of a NewRecord.

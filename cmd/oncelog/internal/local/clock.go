@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/lazy"
 )
 
@@ -83,7 +84,7 @@ func clockHandler(move func(ctx context.Context, by time.Duration) (time.Duratio
 	mux.HandleFunc("GET /api/clock", func(w http.ResponseWriter, r *http.Request) { respond(w, r, 0) })
 	mux.HandleFunc("POST /api/clock", func(w http.ResponseWriter, r *http.Request) {
 		var req ClockMove
-		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4<<10)).Decode(&req); err != nil {
+		if err := exactjson.DecodeBody(r, 4<<10, &req); err != nil {
 			http.Error(w, `send JSON such as {"by": "1h"}: `+err.Error(), http.StatusBadRequest)
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/internal/iomutex"
 )
@@ -159,7 +160,7 @@ func (c *Cluster) Commands() http.Handler {
 		warning := ""
 		if r.Method == http.MethodPost {
 			var act Act
-			if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxAct)).Decode(&act); err != nil {
+			if err := exactjson.DecodeBody(r, maxAct, &act); err != nil {
 				http.Error(w, err.Error(), http.StatusBadRequest)
 				return
 			}

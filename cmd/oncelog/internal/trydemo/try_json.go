@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
 	"github.com/oncelog/oncelog/internal/consolefile"
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/textfile"
 )
 
@@ -66,7 +67,7 @@ func (h *fileHead) checkLines() error {
 // add reads one object: a record as of produce --input json or, with --key-field, a value.
 func (d *jsonData) add(text []byte) error {
 	var fields map[string]json.RawMessage
-	if err := textfile.DecodeObject(text, &fields); err != nil {
+	if err := textfile.DecodeObject(text, &fields, exactjson.Verbatim); err != nil {
 		return err
 	}
 	fields = inLowerCase(fields)

@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
+	"github.com/oncelog/oncelog/internal/exactjson"
 )
 
 // maxList limits the body of a request to delete topics.
@@ -74,7 +74,7 @@ func (s *stage) clean(w http.ResponseWriter, r *http.Request, cleaner demo.Clean
 	}
 	var chosen *demo.Leftovers
 	var lessons []demo.Topic
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxList)).Decode(&chosen); err != nil && err != io.EOF {
+	if err := exactjson.DecodeBody(r, maxList, &chosen); err != nil && err != exactjson.ErrNoBody {
 		why := fmt.Sprintf("the body must be a list of GET /api/demos/topics, of at most %d bytes: %v", maxList, err)
 		http.Error(w, why, http.StatusBadRequest)
 		return nil

@@ -1,0 +1,57 @@
+// Package exactjson decodes JSON that people and their programs write, and refuses text of which it would drop or alter a part.
+package exactjson
+
+import (
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+)
+
+// exact starts from the options of encoding/json, which writes the same types: for example, a time.Duration is a number, and null
+// keeps a field's default.
+var exact = json.JoinOptions(jsonv1.DefaultOptionsV1(),
+	json.RejectUnknownMembers(true), jsontext.AllowDuplicateNames(false), jsontext.AllowInvalidUTF8(false),
+	jsonv1.ReportErrorsWithLegacySemantics(false)) // those errors do not name the field, and they rule out Verbatim for a part
+
+// Verbatim is the option for JSON whose text is kept as it is. It allows repeated names, and strings that are not Unicode.
+var Verbatim = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+// ErrNoBody is the error of DecodeBody for a request with an empty body.
+var ErrNoBody = errors.New("the request has no body")
+
+// Decode decodes the one JSON value in text into v. It fails for an unknown or repeated field, for a string with invalid UTF-8 or half
+// of a surrogate pair, and for text after the value. After an error, v can be partly set.
+func Decode(text []byte, v any, options ...json.Options) error {
+	err := json.Unmarshal(text, v, append([]json.Options{exact}, options...)...)
+	mismatch, ok := errors.AsType[*json.SemanticError](err) // its own text is about Go's types
+	if !ok {
+		return err
+	}
+	field := strings.TrimPrefix(string(mismatch.JSONPointer), "/")
+	switch {
+	case field == "" && mismatch.Err == nil:
+		return errors.New("the JSON value has the wrong type")
+	case mismatch.Err == json.ErrUnknownName:
+		return fmt.Errorf("unknown field %.100q", field)
+	case mismatch.Err != nil:
+		return fmt.Errorf("field %.100q: %w", field, mismatch.Err)
+	}
+	return fmt.Errorf("field %.100q has the wrong type", field)
+}
+
+// DecodeBody is like Decode, for the body of a request. It returns an *http.MaxBytesError if that has more than limit bytes.
+func DecodeBody(r *http.Request, limit int64, v any) error {
+	text, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limit))
+	switch {
+	case err != nil:
+		return err
+	case len(text) == 0:
+		return ErrNoBody
+	}
+	return Decode(text, v)
+}
