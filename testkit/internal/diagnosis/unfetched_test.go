@@ -17,14 +17,15 @@ import (
 	"github.com/oncelog/oncelog/testkit/await"
 )
 
-// A deafConn discards the requests with one key, so that they get no response.
+// A deafConn discards its requests from the first one with a key on. A broker responds in order, so it responds to no later one either.
 type deafConn struct {
 	net.Conn
-	key kmsg.Key
+	key    kmsg.Key
+	isDeaf bool
 }
 
-func (c deafConn) Write(frame []byte) (int, error) {
-	if kmsg.Key(binary.BigEndian.Uint16(frame[4:])) == c.key {
+func (c *deafConn) Write(frame []byte) (int, error) {
+	if c.isDeaf = c.isDeaf || kmsg.Key(binary.BigEndian.Uint16(frame[4:])) == c.key; c.isDeaf {
 		return len(frame), nil
 	}
 	return c.Conn.Write(frame)
@@ -35,7 +36,7 @@ func (s stage) timeoutWithout(key kmsg.Key, timeout time.Duration) string {
 	s.Helper()
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := s.server.Dial(ctx, network, address)
-		return deafConn{conn, key}, err
+		return &deafConn{Conn: conn, key: key}, err
 	}
 	c, err := kgo.NewClient(kgo.SeedBrokers(s.server.Address()), kgo.Dialer(dial), kgo.ClientID(await.ClientID))
 	s.must(err)
