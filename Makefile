@@ -14,7 +14,7 @@ IDLETIME ?= 10s
 MINUTE   ?= 1m
 MOST     ?= 8
 SOAK     ?= 10m
-KGO      := v1.22.2
+KGO      := v1.22.6
 # go test starts packages in the order of its arguments, so each list of packages begins with those that take longest.
 RACE     ?= ./broker/brokertest ./replication ./broker ./testkit/await ./log ./broker/... ./log/... ./replication/... ./txn/... ./testkit/... ./internal/... \
 	./protocol/connfail ./protocol/logfetch ./conformance/... ./cmd/oncelog/internal/bench ./cmd/oncelog/internal/processes ./cmd/oncelog/internal/try/... \
@@ -100,11 +100,9 @@ RACE_HALF1 = $(filter $(RACE_LONGEST),$(shell $(GO) list -e $(RACE)))
 RACE_HALF2 = $(filter-out $(RACE_LONGEST),$(shell $(GO) list -e $(RACE)))
 RACE_SELECTED = $(if $(HALF),$(or $(RACE_HALF$(HALF)),$(error HALF must be 1 or 2, and select a package of RACE)),$(RACE))
 
-# Each package uses one thread (-cpu 1). Go 1.26 runs all timers of a synctest bubble with one context of the race detector, and
-# can crash when two threads use it. The detector does not depend on real parallelism.
 race: export ONCELOG_FUZZ_SECONDS = 10
 race: ## run the packages with goroutines under the race detector
-	$(GO) test -race -vet=off -cpu 1 -short -timeout 30m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE_SELECTED)
+	$(GO) test -race -vet=off -short -timeout 30m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE_SELECTED)
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it

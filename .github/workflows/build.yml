@@ -18,8 +18,7 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version: "1.26"}
+      - uses: ./.github/actions/toolchains
       - if: matrix.group == 'long'
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends strace
       - run: .ci/run ${{ matrix.group }}
@@ -36,7 +35,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version: "1.26"}
+        with: {go-version: "1.27"}
       - run: go test -count=1 -timeout 20m ./internal/procgroup ./internal/oserr ./cmd/oncelog/e2e/platformtest
       - if: ${{ !cancelled() && runner.os == 'macOS' }} # contributors work there too
         run: make test

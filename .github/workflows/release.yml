@@ -18,8 +18,7 @@ jobs:
         with: {fetch-depth: 0}
       - name: Check that the commit has no later tag, whose version this run would publish
         run: test "$(tools/release/tag.sh)" = "$GITHUB_REF_NAME"
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version: "1.26"}
+      - uses: ./.github/actions/toolchains
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring libarchive-tools # for the image and the files
       - run: make release
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
@@ -83,7 +82,7 @@ jobs:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist}
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with: {node-version: "24", registry-url: "https://registry.npmjs.org"}
+        with: {node-version: "26", registry-url: "https://registry.npmjs.org"}
       - run: tools/packages/npm/publish.sh dist/packages/npm
   maven: # no release candidates: one jar uses most of Maven Central's free limit for a month
     if: ${{ !contains(github.ref_name, '-') }}

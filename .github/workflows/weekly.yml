@@ -1,5 +1,5 @@
 # Once a week, this runs the targets that need other programs, or that take too long for .ci/run. tools/README.md describes them.
-# The runner has Java 17, Maven, Python, Node.js, Docker, OpenSSL and jq. The scripts fetch Kafka and the client libraries themselves.
+# The runner has Docker, OpenSSL and jq. The scripts fetch Kafka and the client libraries themselves.
 name: weekly
 on:
   schedule:
@@ -67,8 +67,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0} # a release needs the tags and the history
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with: {go-version: "1.26"}
+      - uses: ./.github/actions/toolchains
       - if: matrix.apt
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends ${{ matrix.apt }}
       - run: ${{ matrix.run }}

@@ -55,7 +55,7 @@ packages_first() {
     clone=$clone awk -v pypi="$pypi" -v npm="$npm" '
     /^## / && ++section == 2 { print ENVIRON["clone"] "\n" }
     /^\| Homebrew/ {
-      print "| pip, with Python 3.10 or later | `pip install " pypi "` |"
+      print "| pip, with Python 3.15 or later | `pip install " pypi "` |"
       print "| npm | `npm install --save-dev " npm "`; the command is then `npx oncelog` |"
     }
     { print }'
