@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
-	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
@@ -204,8 +203,8 @@ func (b *Broker) servingLeader(ctx context.Context, t *topic, i int32, key coord
 //
 // Errors: INVALID_REQUEST. Source: SharePartitionKey.getInstance.
 func parseShareKey(key string) (delivery.Key, error) {
-	rest, partition, _ := settings.CutLast(key, ":")
-	group, topic, _ := settings.CutLast(rest, ":")
+	rest, partition, _ := strings.CutLast(key, ":")
+	group, topic, _ := strings.CutLast(rest, ":")
 	id, idErr := cluster.ParseUUID(topic)
 	number, numberErr := strconv.ParseInt(partition, 10, 32)
 	if idErr != nil || numberErr != nil || strings.TrimSpace(group) == "" {

@@ -64,7 +64,7 @@ func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 	} else if leader >= 0 {
 		ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 		defer cancel()
-		state, err = askPeer[struct{}, quorumState](ctx, b, leader, peerQuorum, struct{}{})
+		state, err = b.askPeer[quorumState](ctx, leader, peerQuorum, struct{}{})
 	}
 	if err != nil {
 		// The cause is not wrapped, or its own error code would be returned.

@@ -197,7 +197,7 @@ func (b *Broker) endOffset(ctx context.Context, t *topic, partition int32) (int6
 	case b.nodeID():
 		return t.partitions[partition].HighWatermark(), nil
 	default:
-		info, err := askPeer[replication.PartitionID, replication.ReplicaLogInfo](ctx, b, leader, peerLogInfo, t.partitionID(int(partition)))
+		info, err := b.askPeer[replication.ReplicaLogInfo](ctx, leader, peerLogInfo, t.partitionID(int(partition)))
 		return info.HighWatermark, err
 	}
 }

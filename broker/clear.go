@@ -188,7 +188,7 @@ func askRunning[Q, A any](
 			list, err := local(ctx, request)
 			return result{list, err}, true
 		}
-		response, err := askPeer[Q, listResponse[A]](ctx, b, node, what, request)
+		response, err := b.askPeer[listResponse[A]](ctx, node, what, request)
 		if err != nil {
 			return result{err: fmt.Errorf("broker %d: %w", node, err)}, true
 		}

@@ -79,7 +79,7 @@ func (b *Broker) lastTimeout(ctx context.Context, limit time.Duration) time.Dura
 	defer cancel()
 	last := b.txns.LastTimeout(ctx, limit)
 	for _, one := range gather(slices.Values(b.peers()), func(node int32) (time.Duration, bool) {
-		result, err := askPeer[time.Duration, time.Duration](ctx, b, node, peerTimeout, limit)
+		result, err := b.askPeer[time.Duration](ctx, node, peerTimeout, limit)
 		return result, err == nil
 	}) {
 		last = max(last, one)
@@ -112,7 +112,7 @@ func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
 		}
 		callCtx, cancel := context.WithTimeout(ctx, clockPeerTime)
 		defer cancel()
-		result, err := askPeer[servedRequest, kafkaerr.Remote](callCtx, b, node, peerClock, servedRequest{offset})
+		result, err := b.askPeer[kafkaerr.Remote](callCtx, node, peerClock, servedRequest{offset})
 		if err == nil {
 			err = result.Err(node)
 		}
@@ -203,7 +203,7 @@ func (b *Broker) allLogEnds(ctx context.Context) (map[cluster.UUID][]int64, erro
 		}
 		callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
 		defer cancel()
-		ends, err := askPeer[struct{}, logEnds](callCtx, b, node, peerLogEnds, struct{}{})
+		ends, err := b.askPeer[logEnds](callCtx, node, peerLogEnds, struct{}{})
 		if err != nil {
 			err = fmt.Errorf("broker %d does not report its end offsets: %w", node, err)
 		}

@@ -168,11 +168,11 @@ func (c *controller) metadataOffsets(ctx context.Context, moving []placedPartiti
 			nodes[node] = -1
 		}
 	}
-	maps.Copy(nodes, askNodes(ctx, c.b, maps.Keys(nodes), "its metadata", func(ctx context.Context, node int32) (int64, error) {
+	maps.Copy(nodes, c.b.askNodes(ctx, maps.Keys(nodes), "its metadata", func(ctx context.Context, node int32) (int64, error) {
 		if node == c.b.nodeID() {
 			return c.b.topics.load().image.Offset, nil
 		}
-		return askPeer[servedRequest, int64](ctx, c.b, node, peerServed, servedRequest{})
+		return c.b.askPeer[int64](ctx, node, peerServed, servedRequest{})
 	}))
 	return nodes
 }

@@ -28,7 +28,7 @@ func (b *Broker) checkServes(ctx context.Context, node int32, key coordinatorKey
 		refuses = b.coordinatorRefuses(ctx, key)
 	} else if b.node.Hears(node) {
 		var err error
-		if refuses, err = askPeer[coordinatorKey, bool](ctx, b, node, peerCoordinatorRefuses, key); err != nil {
+		if refuses, err = b.askPeer[bool](ctx, node, peerCoordinatorRefuses, key); err != nil {
 			b.logger.Debug("a broker did not respond", "peer", node, "about", "its coordinator", "error", err)
 		}
 	}

@@ -40,7 +40,7 @@ func (b *Broker) broadcastGate(ctx context.Context, r server.GateRequest) error 
 		if !b.node.Hears(node) {
 			return nil, false
 		}
-		if _, err := askPeer[server.GateRequest, struct{}](callCtx, b, node, peerClientGate, r); err != nil && b.node.Hears(node) {
+		if _, err := b.askPeer[struct{}](callCtx, node, peerClientGate, r); err != nil && b.node.Hears(node) {
 			return fmt.Errorf("broker %d cannot let its clients wait: %w", node, err), true
 		}
 		return nil, false
@@ -54,7 +54,7 @@ func (b *Broker) broadcastGate(ctx context.Context, r server.GateRequest) error 
 func (b *Broker) isAccessAbandoned(ctx context.Context, node int32, client string) bool {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
-	first, err := askPeer[string, bool](ctx, b, node, peerIsExclusive, client)
+	first, err := b.askPeer[bool](ctx, node, peerIsExclusive, client)
 	if err != nil {
 		return !b.node.Hears(node)
 	}

@@ -116,7 +116,7 @@ func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem)
 	}
 	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
 	defer cancel()
-	accepted, err := askPeer[[]readOffer, []bool](ctx, b, node, peerReadOffers, offers)
+	accepted, err := b.askPeer[[]bool](ctx, node, peerReadOffers, offers)
 	if err != nil || len(accepted) != len(offers) {
 		b.logger.Debug("a follower did not say whether it serves consumers", "peer", node, "error", err)
 		return make([]bool, len(offers))

@@ -267,7 +267,7 @@ func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) 
 	if node == b.nodeID() {
 		return b.localFetchers(ctx, r)
 	}
-	response, err := askPeer[fetchersRequest, fetchersResponse](ctx, b, node, peerFetchers, r)
+	response, err := b.askPeer[fetchersResponse](ctx, node, peerFetchers, r)
 	return response.View, errors.Join(err, response.Error.Err(node))
 }
 

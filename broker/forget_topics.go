@@ -55,7 +55,7 @@ func (b *Broker) usedTopics(ctx context.Context, node int32, ids []cluster.UUID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
-	result, err := askPeer[[]cluster.UUID, usedTopics](ctx, b, node, peerUsedTopics, ids)
+	result, err := b.askPeer[usedTopics](ctx, node, peerUsedTopics, ids)
 	return result.IDs, errors.Join(err, result.Error.Err(node))
 }
 

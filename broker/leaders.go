@@ -55,12 +55,12 @@ func (b *Broker) leadersOf(ctx context.Context, partitions []placedPartition) ma
 // askStates queries each node in queries for the state of the listed partitions, and returns the responses by node.
 // This node may be among them. Nodes that do not respond are omitted.
 func (b *Broker) askStates(ctx context.Context, queries map[int32][]replication.PartitionID) map[int32][]peerState {
-	return askNodes(ctx, b, maps.Keys(queries), "the leaders of its partitions", func(ctx context.Context, node int32) ([]peerState, error) {
+	return b.askNodes(ctx, maps.Keys(queries), "the leaders of its partitions", func(ctx context.Context, node int32) ([]peerState, error) {
 		ids := queries[node]
 		if node == b.nodeID() {
 			return b.localPeerStates(ids), nil
 		}
-		results, err := askPeer[[]replication.PartitionID, []peerState](ctx, b, node, peerStates, ids)
+		results, err := b.askPeer[[]peerState](ctx, node, peerStates, ids)
 		if err == nil && len(results) != len(ids) {
 			err = fmt.Errorf("the response has %d results for %d partitions", len(results), len(ids))
 		}
@@ -139,7 +139,7 @@ func askLeaders[Q any](
 		var err error
 		if node == b.nodeID() {
 			out = local(ctx, all)
-		} else if out, err = askPeer[[]Q, []kafkaerr.Remote](ctx, b, node, what, all); err == nil && len(out) != len(all) {
+		} else if out, err = b.askPeer[[]kafkaerr.Remote](ctx, node, what, all); err == nil && len(out) != len(all) {
 			err = fmt.Errorf("the response has %d results instead of %d: %w", len(out), len(all), kerr.NetworkException)
 		}
 		each := make([]error, len(all))

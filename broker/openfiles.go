@@ -169,9 +169,9 @@ func (b *Broker) remoteFileCapacities(ctx context.Context) (capacities []fileCap
 	}
 	heard := b.heardPeers()
 	ask := func(ctx context.Context, node int32) (fileCapacity, error) {
-		return askPeer[struct{}, fileCapacity](ctx, b, node, peerFiles, struct{}{})
+		return b.askPeer[fileCapacity](ctx, node, peerFiles, struct{}{})
 	}
-	results := askNodes(ctx, b, slices.Values(heard), "the files that it can open", ask)
+	results := b.askNodes(ctx, slices.Values(heard), "the files that it can open", ask)
 	for _, node := range heard {
 		capacity, ok := results[node]
 		if !ok {

@@ -187,7 +187,7 @@ func handlePeerCall[Q, A any](body []byte, handle func(Q) A) ([]byte, error) {
 // askPeer sends request as JSON to another broker, in a call of type what, and returns the decoded response.
 //
 // Errors: NETWORK_EXCEPTION if the call fails.
-func askPeer[Q, A any](ctx context.Context, b *Broker, node int32, what byte, request Q) (response A, err error) {
+func (b *Broker) askPeer[A any](ctx context.Context, node int32, what byte, request any) (response A, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return response, err
@@ -202,8 +202,8 @@ func askPeer[Q, A any](ctx context.Context, b *Broker, node int32, what byte, re
 
 // askNodes calls ask concurrently for each node, which may include this one, with a timeout of remoteStateTimeout. It
 // returns the successful results by node. Failures are logged, with about as the subject.
-func askNodes[A any](
-	ctx context.Context, b *Broker, nodes iter.Seq[int32], about string, ask func(context.Context, int32) (A, error),
+func (b *Broker) askNodes[A any](
+	ctx context.Context, nodes iter.Seq[int32], about string, ask func(context.Context, int32) (A, error),
 ) map[int32]A {
 	ctx, cancel := context.WithTimeout(ctx, remoteStateTimeout)
 	defer cancel()
@@ -217,10 +217,10 @@ func askNodes[A any](
 }
 
 // notifyPeers sends a call that has no result to the other running brokers, and waits for them as askNodes does.
-func notifyPeers[Q any](ctx context.Context, b *Broker, what byte, about string, request Q) {
+func (b *Broker) notifyPeers(ctx context.Context, what byte, about string, request any) {
 	running := slices.DeleteFunc(b.peers(), func(node int32) bool { return !b.node.Hears(node) })
-	askNodes(ctx, b, slices.Values(running), about, func(ctx context.Context, node int32) (struct{}, error) {
-		return askPeer[Q, struct{}](ctx, b, node, what, request)
+	b.askNodes(ctx, slices.Values(running), about, func(ctx context.Context, node int32) (struct{}, error) {
+		return b.askPeer[struct{}](ctx, node, what, request)
 	})
 }
 

@@ -141,7 +141,7 @@ func (b *Broker) awaitServed(ctx context.Context, id cluster.UUID, partitions in
 	callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	broken := gather(slices.Values(b.heardPeers()), func(node int32) (error, bool) {
-		result, err := askPeer[awaitServedRequest, kafkaerr.Remote](callCtx, b, node, peerOpened, request)
+		result, err := b.askPeer[kafkaerr.Remote](callCtx, node, peerOpened, request)
 		if err == nil {
 			err = result.Err(node)
 		}

@@ -35,7 +35,7 @@ func (b *Broker) Reset(ctx context.Context) error {
 	default:
 	}
 	began := time.Now()
-	notifyPeers(ctx, b, peerBeginReset, "a reset", struct{}{})
+	b.notifyPeers(ctx, peerBeginReset, "a reset", struct{}{})
 	b.beginReset(ctx)
 	if err := b.metadata.Reset(ctx); err != nil {
 		return fmt.Errorf("reset: %w", err)
@@ -73,7 +73,7 @@ func (b *Broker) awaitPeersAt(ctx context.Context, offset int64) error {
 		}
 		callCtx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		at, err := askPeer[servedRequest, int64](callCtx, b, node, peerServed, servedRequest{offset})
+		at, err := b.askPeer[int64](callCtx, node, peerServed, servedRequest{offset})
 		reached := err == nil && at >= offset || !heard || !b.node.Hears(node)
 		return errors.Join(fmt.Errorf("reset: broker %d is behind and may still serve deleted topics: try again", node), err), !reached
 	})

@@ -51,7 +51,7 @@ func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Reques
 	if leader < 0 || leader == b.nodeID() {
 		return b.schemas.Do(ctx, r)
 	}
-	result, err := askPeer[registrystore.Request, schemasResponse](ctx, b, leader, peerSchemas, r)
+	result, err := b.askPeer[schemasResponse](ctx, leader, peerSchemas, r)
 	if err == nil {
 		err = result.Error.Err(leader)
 	}

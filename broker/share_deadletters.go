@@ -229,8 +229,8 @@ func (b *Broker) resumeDeadLetters(ctx context.Context, keys []delivery.Key) {
 	}
 	b.resumeLocal(byLeader[b.nodeID()])
 	maps.DeleteFunc(byLeader, func(node int32, _ []delivery.Key) bool { return node < 0 || node == b.nodeID() })
-	askNodes(ctx, b, maps.Keys(byLeader), "dead letters", func(ctx context.Context, node int32) (struct{}, error) {
-		return askPeer[[]delivery.Key, struct{}](ctx, b, node, peerResumeLetters, byLeader[node])
+	b.askNodes(ctx, maps.Keys(byLeader), "dead letters", func(ctx context.Context, node int32) (struct{}, error) {
+		return b.askPeer[struct{}](ctx, node, peerResumeLetters, byLeader[node])
 	})
 }
 

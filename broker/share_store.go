@@ -142,7 +142,7 @@ func (s shareStore) askOnce(ctx context.Context, r sharestore.Request) (delivery
 		return s.b.shareStates.Do(ctx, r) // this waits briefly for a leadership that is starting
 	}
 	_, deleted := s.b.image().Dead(r.Key.Topic)
-	result, err := askPeer[shareStateRequest, shareStateResponse](ctx, s.b, leader, peerShareState, shareStateRequest{r, deleted})
+	result, err := s.b.askPeer[shareStateResponse](ctx, leader, peerShareState, shareStateRequest{r, deleted})
 	if err == nil {
 		err = result.Error.Err(leader)
 	}

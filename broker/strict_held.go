@@ -101,7 +101,7 @@ func (m *strictMode) announceHeld(ctx context.Context, transactionalID string) {
 		return // another broker has become the coordinator, or the request was a retry: no marker is held
 	}
 	n := heldNotice{transactionalID, t.Participants}
-	notifyPeers(ctx, m.b, peerHeldMarkers, "held markers", n)
+	m.b.notifyPeers(ctx, peerHeldMarkers, "held markers", n)
 	m.held.apply(n)
 }
 

@@ -127,7 +127,7 @@ func (m *strictMode) awaitForOwnTool(ctx context.Context) {
 	if isOwnTool(ctx) {
 		ctx, cancel := context.WithTimeout(ctx, remoteStateTimeout) // an EndTxn can take long
 		defer cancel()
-		notifyPeers(ctx, m.b, peerLateMarkers, "late markers", struct{}{})
+		m.b.notifyPeers(ctx, peerLateMarkers, "late markers", struct{}{})
 		m.markers.awaitAll(ctx)
 	}
 }

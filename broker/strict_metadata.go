@@ -96,7 +96,7 @@ func (l *lateTopics) shown(name string, id cluster.UUID) (before *cluster.Topic,
 
 // notify applies n on all running brokers. This one comes last, so that a slow broker does not shorten its delay.
 func (m *strictMode) notify(ctx context.Context, n lateNotice) {
-	notifyPeers(context.WithoutCancel(ctx), m.b, peerLateTopics, "late topics", n)
+	m.b.notifyPeers(context.WithoutCancel(ctx), peerLateTopics, "late topics", n)
 	m.topics.apply(n, m.b.image(), maxChangeTime)
 }
 

@@ -66,7 +66,7 @@ func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 	if leader < 0 || leader == m.b.nodeID() {
 		return m.writeLocalMarker(ctx, w)
 	}
-	result, err := askPeer[txn.Marker, kafkaerr.Remote](ctx, m.b, leader, peerMarker, w)
+	result, err := m.b.askPeer[kafkaerr.Remote](ctx, leader, peerMarker, w)
 	if err != nil {
 		return fmt.Errorf("marker for %v: %w", w, err)
 	}
@@ -190,7 +190,7 @@ func (q *addOrVerifyCall) withClientRequest(ctx context.Context) context.Context
 // addOrVerifyAt sends r to the transaction coordinator on another node, and returns one error per participant.
 // responded is false if the call failed.
 func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
-	results, err := askPeer[addOrVerifyCall, []kafkaerr.Remote](ctx, b, node, peerEnsure, newAddOrVerifyCall(ctx, r))
+	results, err := b.askPeer[[]kafkaerr.Remote](ctx, node, peerEnsure, newAddOrVerifyCall(ctx, r))
 	if err == nil && len(results) != len(r.Participants) {
 		err = fmt.Errorf("node %d returned results for %d of %d partitions: %w", node, len(results), len(r.Participants), kerr.UnknownServerError)
 	}

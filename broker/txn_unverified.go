@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/oncelog/oncelog/broker/internal/server"
 	"github.com/oncelog/oncelog/protocol"
@@ -21,8 +21,8 @@ const maxUnverified = 1 << 15
 //
 // The zero value is empty.
 type unverifiedBatches struct {
-	mu      sync.Mutex     // guards batches
-	batches *simplelru.LRU // of unverifiedBatch, by unverifiedKey; nil until the first failure
+	mu      sync.Mutex                                     // guards batches
+	batches *simplelru.LRU[unverifiedKey, unverifiedBatch] // nil until the first failure
 }
 
 type unverifiedKey struct {
@@ -53,13 +53,11 @@ func (u *unverifiedBatches) record(t *txnBatch, err error, maxTimeout time.Durat
 		return earlier
 	}
 	if u.batches == nil {
-		u.batches, _ = simplelru.NewLRU(maxUnverified, nil) // it fails only if the size is not positive
+		u.batches, _ = simplelru.NewLRU[unverifiedKey, unverifiedBatch](maxUnverified, nil) // it fails only if the size is not positive
 	}
 	key, now := t.unverifiedKey(), time.Now()
-	if value, ok := u.batches.Peek(key); ok {
-		if kept := value.(unverifiedBatch); now.Before(kept.expires) && server.IsAfter(t.firstSequence, kept.Sequence) {
-			return kept.Failure
-		}
+	if kept, ok := u.batches.Peek(key); ok && now.Before(kept.expires) && server.IsAfter(t.firstSequence, kept.Sequence) {
+		return kept.Failure
 	}
 	if mustKeep {
 		u.batches.Add(key, unverifiedBatch{server.NewFailure(t.firstSequence, err, realCodeOf(err)), now.Add(maxTimeout)})

@@ -190,11 +190,11 @@ func chooseSurvivor(p *cluster.Partition, logs map[int32]replication.ReplicaLogI
 func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]replication.ReplicaLogInfo {
 	known, hasLeader := b.leadersOf(ctx, []placedPartition{p})[p.id()]
 	heard := slices.Values(b.member.Heard(p.record().Replicas))
-	logs := askNodes(ctx, b, heard, "its replica", func(ctx context.Context, node int32) (replication.ReplicaLogInfo, error) {
+	logs := b.askNodes(ctx, heard, "its replica", func(ctx context.Context, node int32) (replication.ReplicaLogInfo, error) {
 		if node == b.nodeID() {
 			return b.localLogInfo(p.id()), nil
 		}
-		return askPeer[replication.PartitionID, replication.ReplicaLogInfo](ctx, b, node, peerLogInfo, p.id())
+		return b.askPeer[replication.ReplicaLogInfo](ctx, node, peerLogInfo, p.id())
 	})
 	if leader, responded := logs[known.Leader]; hasLeader && responded && !leader.Led {
 		for node, s := range logs {

@@ -28,8 +28,8 @@ var messageFields = []string{"Error", "Reason", "Outcome", "Text", "What", "Beca
 
 // matching lists the functions of package strings that inspect a string's content.
 var matching = []string{
-	"Contains", "ContainsAny", "Count", "Cut", "CutPrefix", "CutSuffix", "EqualFold", "Fields", "HasPrefix", "HasSuffix", "Index", "LastIndex",
-	"Split", "SplitAfter", "SplitN", "SplitSeq", "Replace",
+	"Contains", "ContainsAny", "Count", "Cut", "CutLast", "CutPrefix", "CutSuffix", "EqualFold", "Fields", "HasPrefix", "HasSuffix", "Index",
+	"LastIndex", "Split", "SplitAfter", "SplitN", "SplitSeq", "Replace",
 }
 
 // TestNoCodeReadsSentences fails if non-test code, outside the files listed in readers, compares or searches a

@@ -1,10 +1,10 @@
 package conformance
 
 import (
-	"crypto/rand"
 	"fmt"
 	"strconv"
 	"time"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -98,10 +98,7 @@ type shareConsumer struct {
 // newShareConsumer returns a share group member that subscribes to topics and has not joined yet. Its id has the form
 // of a UUID, because brokers reject longer ids.
 func (t *T) newShareConsumer(group string, topics ...*topic) *shareConsumer {
-	var id [16]byte
-	rand.Read(id[:]) // it never fails
-	name := fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
-	return &shareConsumer{heartbeats: heartbeats{t: t, group: group, id: name, topics: topics}}
+	return &shareConsumer{heartbeats: heartbeats{t: t, group: group, id: uuid.New().String(), topics: topics}}
 }
 
 // request builds a ShareGroupHeartbeat with the given member epoch. For joinEpoch it includes the subscribed topics.

@@ -94,6 +94,5 @@ func holdAppends(t *testing.T, p *Partition) (release func()) {
 
 // pass lets d of the bubble's virtual time pass, and waits until all other goroutines are blocked.
 func pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }

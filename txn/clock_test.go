@@ -65,8 +65,7 @@ func TestExpiryHoldsNoTimeoutUp(t *testing.T) {
 		if err := w.add("a", w.init("a"), orders(0)); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute + time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Minute + time.Second)
 		if s := w.state("a"); s != CompleteAbort {
 			t.Errorf("state %v a second after the timeout", s)
 		}
@@ -130,8 +129,7 @@ func TestManyTransactionsTimeOutTogether(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		for i := range n {
 			if s := w.state(fmt.Sprint("id", i)); s != CompleteAbort {
 				t.Fatalf("%d: %v", i, s)
@@ -222,8 +220,7 @@ func TestShorterTimeoutComesFirst(t *testing.T) {
 		if err := w.add("short", short, orders(0)); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if short, long := w.state("short"), w.state("long"); short != CompleteAbort || long != Ongoing {
 			t.Errorf("after a second: short %v, long %v; want %v and %v", short, long, CompleteAbort, Ongoing)
 		}

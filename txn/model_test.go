@@ -325,8 +325,7 @@ func (m *model) release() {
 }
 
 func (m *model) advance(*rapid.T) {
-	time.Sleep(time.Duration(rapid.IntRange(1, 40).Draw(m.r, "seconds")) * time.Second)
-	synctest.Wait()
+	synctest.Sleep(time.Duration(rapid.IntRange(1, 40).Draw(m.r, "seconds")) * time.Second)
 	for _, x := range m.ids {
 		if x.open && time.Since(x.since) >= time.Minute {
 			m.finish(x, false, true)

@@ -102,12 +102,12 @@ func (c command) client() context.Context {
 func (c command) participants() []Participant {
 	var ps []Participant
 	for _, name := range strings.Split(c.args["parts"], ",") {
-		at := strings.LastIndex(name, "-")
-		n, err := strconv.Atoi(name[at+1:])
+		topic, number, _ := strings.CutLast(name, "-")
+		n, err := strconv.Atoi(number)
 		if err != nil {
 			c.t.Fatalf("parts: %v", err)
 		}
-		ps = append(ps, Participant{Topic: name[:at], TopicID: [16]byte{name[0]}, Partition: int32(n)})
+		ps = append(ps, Participant{Topic: topic, TopicID: [16]byte{name[0]}, Partition: int32(n)})
 	}
 	return ps
 }

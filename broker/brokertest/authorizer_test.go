@@ -239,8 +239,7 @@ func TestMissingPermissionsAreLogged(t *testing.T) {
 				t.Errorf("%d lines about %s, want %d:\n%s", got, user, want, told)
 			}
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if told := log.take(); !strings.Contains(told, "principal=User:alice not_logged=15 seconds=60") || strings.Contains(told, "bob") {
 			t.Errorf("after a minute the log says %q, want how many refusals of alice were left out", told)
 		}

@@ -2,11 +2,10 @@ package group
 
 import (
 	"bytes"
-	"crypto/rand"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -318,12 +317,7 @@ func (t transition) expireRebalance() *pendingRecord {
 }
 
 // newMemberID returns a unique member id: prefix, which is the client id or instance id, followed by a random UUID.
-func newMemberID(prefix string) string {
-	var u [16]byte
-	rand.Read(u[:]) // never fails, by its contract
-	u[6], u[8] = u[6]&0x0f|0x40, u[8]&0x3f|0x80
-	return fmt.Sprintf("%s-%x-%x-%x-%x-%x", prefix, u[:4], u[4:6], u[6:8], u[8:10], u[10:])
-}
+func newMemberID(prefix string) string { return prefix + "-" + uuid.NewV4().String() }
 
 // cloneProtocols returns a deep copy of protocols, whose memory is valid only while the request is handled.
 func cloneProtocols(protocols []kmsg.JoinGroupRequestProtocol) []kmsg.JoinGroupRequestProtocol {

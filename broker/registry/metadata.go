@@ -5,10 +5,10 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"uuid"
 )
 
 // versionProperty is the metadata property with which a client specifies a version.
@@ -113,9 +113,7 @@ func (v *version) hash() hash {
 }
 
 // guid returns the hash formatted as a UUID, as clients receive it.
-func (h hash) guid() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:])
-}
+func (h hash) guid() string { return uuid.UUID(h).String() }
 
 // described returns a copy of v for a response: with its GUID and schema type, and without the fields that are only stored.
 func (v *version) described() *version {

@@ -57,6 +57,7 @@ func nextSnappyStream(src []byte) ([]byte, error) {
 
 // snappyBlock decompresses one snappy block and appends it to dst, within the limits of spent. It uses Google's
 // decoder, because the S2 decoders also accept S2's extension of the format, which no Kafka client can read.
+// DecodeStrict of klauspost/compress refuses it too, but has no assembly, and takes almost twice as long on amd64.
 func snappyBlock(dst, src []byte, spent *memoryUse) ([]byte, error) {
 	size, err := snappy.DecodedLen(src)
 	if err != nil || size > snappyRatio*len(src) {

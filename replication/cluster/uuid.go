@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"crypto/rand"
 	"encoding/base64"
 	"fmt"
+	"uuid"
 )
 
 // A UUID is a topic id or another 128-bit identifier, in Kafka's byte order.
@@ -20,11 +20,7 @@ var encoding = base64.RawURLEncoding.Strict()
 // option. Source: Uuid.randomUuid.
 func NewUUID() UUID {
 	for {
-		var id UUID
-		rand.Read(id[:]) // never fails (crypto/rand)
-		id[6] = id[6]&0x0f | 0x40
-		id[8] = id[8]&0x3f | 0x80
-		if id.String()[0] != '-' {
+		if id := UUID(uuid.NewV4()); id.String()[0] != '-' {
 			return id
 		}
 	}

@@ -118,8 +118,7 @@ func TestLeadership(t *testing.T) {
 		if r.Ready() || r.Epoch() != -1 {
 			t.Errorf("got ready %t, epoch %d", r.Ready(), r.Epoch())
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if diff := cmp.Diff([]string{"load 1 0", "unload 1"}, r.events); diff != "" {
 			t.Error(diff)
 		}
@@ -211,8 +210,7 @@ func TestReplay(t *testing.T) {
 		for range 10 {
 			r.Put(record.NewMarker(7, 3, record.Control{Commit: true}, 0))
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if seen.markers != 10 {
 			t.Errorf("got %d markers, want 10", seen.markers)
 		}
@@ -321,8 +319,7 @@ func TestFollow(t *testing.T) {
 		if persisted != 3 {
 			t.Errorf("persisted up to %d, want 3", persisted)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if diff := cmp.Diff([]string{"load 2 1", "unload 2"}, r.events); diff != "" {
 			t.Error(diff)
 		}

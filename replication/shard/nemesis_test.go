@@ -131,8 +131,7 @@ func elsewhere(p *shardtest.Partition, key string) {
 // check fails the test unless each key in the log counts up without a gap or a repeat, every acknowledged update is at
 // its offset, the shard's state matches the log, and at least 50 updates were acknowledged.
 func (c *clients) check(t *testing.T) {
-	time.Sleep(time.Second)
-	synctest.Wait()
+	synctest.Sleep(time.Second)
 	inLog, last := map[int64]string{}, map[string]int{}
 	for _, b := range c.Batches() {
 		if b.IsControl() {

@@ -36,10 +36,10 @@ func ParseQuestion(text string) (Question, error) {
 		q.group = group
 		return q, nil
 	}
-	if place, offset, ok := cutLast(text, "@"); ok {
-		topic, partition, named := cutLast(place, ":")
+	if place, offset, ok := strings.CutLast(text, "@"); ok {
+		topic, partition, named := strings.CutLast(place, ":")
 		if !named {
-			topic, partition, named = cutLast(place, "-")
+			topic, partition, named = strings.CutLast(place, "-")
 		}
 		p, notPartition := strconv.ParseInt(partition, 10, 32)
 		o, notOffset := strconv.ParseInt(offset, 10, 64)
@@ -59,14 +59,6 @@ func ParseQuestion(text string) (Question, error) {
 		q.events = append(q.events, n)
 	}
 	return q, nil
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	i := strings.LastIndex(s, sep)
-	if i < 0 {
-		return s, "", false
-	}
-	return s[:i], s[i+len(sep):], true
 }
 
 // Ask returns one answer for each question, in order, from the brokers' logs and their events. all holds the events,

@@ -31,9 +31,8 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 	if err != nil {
 		return nil, err
 	}
-	n.cluster.Network.HealAll() // without delays, no entry is in flight at the end
-	time.Sleep(2 * time.Second) // followers learn of the last commit within a second
-	synctest.Wait()
+	n.cluster.Network.HealAll()     // without delays, no entry is in flight at the end
+	synctest.Sleep(2 * time.Second) // followers learn of the last commit within a second
 	for _, node := range n.nodes() {
 		n.machines[node].freeze() // or the last brokers could elect a leader while the first are killed
 	}

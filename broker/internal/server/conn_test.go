@@ -336,8 +336,7 @@ func TestManyIdleConnectionsCostLittle(t *testing.T) {
 			testutil.Send(t, conns[i], 1, kmsg.NewPtrHeartbeatRequest())
 			receive(t, bufio.NewReaderSize(conns[i], 16))
 		}
-		time.Sleep(2 * quietAfter)
-		synctest.Wait()
+		synctest.Sleep(2 * quietAfter)
 		s.each(func(k *conn) {
 			if k.reader != nil {
 				t.Error("a quiet connection holds a reader")

@@ -74,8 +74,7 @@ func TestSlowestRequestMakesRoom(t *testing.T) {
 		}
 		last := testutil.Dial(t, network) // evicts the second, and then itself
 		partly(t, last, largeHeartbeat(700_000))
-		time.Sleep(maxMemoryWait)
-		synctest.Wait()
+		synctest.Sleep(maxMemoryWait)
 		if !isClosed(second) || isClosed(served) || !isClosed(last) {
 			t.Errorf("closed: %v %v %v, want all but the one that is served", isClosed(second), isClosed(served), isClosed(last))
 		}

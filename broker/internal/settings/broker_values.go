@@ -34,7 +34,7 @@ func fsyncPolicy(v any) error {
 
 // FsyncPolicy returns the mode and the interval of oncelog.fsync, which has already been validated.
 func (s *Broker) FsyncPolicy() (replication.Fsync, time.Duration) {
-	before, after, _ := CutLast(s.fsync, "=")
+	before, after, _ := strings.CutLast(s.fsync, "=")
 	interval, err := time.ParseDuration(after)
 	if err != nil {
 		interval = 0
@@ -48,7 +48,7 @@ func (s *Broker) CleanerPause() time.Duration { return max(s.cleanerBackoff, tim
 // perIPLimits validates a comma-separated list of address:limit entries.
 func perIPLimits(v any) error {
 	for _, entry := range auth.SplitList(v.(string)) {
-		address, limit, ok := CutLast(entry, ":")
+		address, limit, ok := strings.CutLast(entry, ":")
 		if n, err := strconv.Atoi(strings.TrimSpace(limit)); !ok || address == "" || err != nil || n < 0 {
 			return kafkaerr.New(kerr.InvalidConfig, "%q is not of the form address:limit", entry)
 		}
@@ -59,20 +59,12 @@ func perIPLimits(v any) error {
 // ConnectionsFor returns the maximum number of connections from ip: its override, or else max.connections.per.ip.
 func (s *Broker) ConnectionsFor(ip string) int {
 	for _, entry := range auth.SplitList(s.maxPerIPOverrides) {
-		address, limit, ok := CutLast(entry, ":")
+		address, limit, ok := strings.CutLast(entry, ":")
 		if n, err := strconv.Atoi(strings.TrimSpace(limit)); ok && err == nil && acl.PlainHost(strings.TrimSpace(address)) == acl.PlainHost(ip) {
 			return n
 		}
 	}
 	return int(s.maxConnectionsPerIP)
-}
-
-// CutLast is like strings.Cut, but cuts at the last instance of sep.
-func CutLast(s, sep string) (before, after string, found bool) {
-	if i := strings.LastIndex(s, sep); i >= 0 {
-		return s[:i], s[i+len(sep):], true
-	}
-	return s, "", false
 }
 
 // QuotaWindow returns the window over which the rates of clients are measured.

@@ -226,7 +226,7 @@ func plainAddresses(v any) error {
 		return nil
 	}
 	for entry := range strings.SplitSeq(text, ",") {
-		address, limit, _ := CutLast(entry, ":")
+		address, limit, _ := strings.CutLast(entry, ":")
 		if _, err := strconv.ParseInt(javaTrim(limit), 10, 32); err != nil || !hostPattern().MatchString(javaTrim(address)) {
 			return fmt.Errorf("%q is not of the form address:limit, with an address such as 127.0.0.1 or ::1", entry)
 		}

@@ -26,8 +26,8 @@ func (n name) full() string {
 
 // newName parses a type name. A name with dots carries its own namespace; any other is in the namespace space.
 func newName(text, space string) name {
-	if dot := strings.LastIndexByte(text, '.'); dot >= 0 {
-		return name{space: text[:dot], local: text[dot+1:]}
+	if own, local, ok := strings.CutLast(text, "."); ok {
+		return name{space: own, local: local}
 	}
 	return name{space: space, local: text}
 }

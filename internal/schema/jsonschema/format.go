@@ -82,12 +82,11 @@ func isHostname(text string) bool {
 }
 
 func isEmail(text string) bool {
-	at := strings.LastIndexByte(text, '@')
-	if at < 0 || strings.TrimSpace(text) != text {
+	local, domain, ok := strings.CutLast(text, "@")
+	if !ok || strings.TrimSpace(text) != text {
 		return false
 	}
-	_, err := mail.ParseAddress("<" + text[:at] + "@host>")
-	domain := text[at+1:]
+	_, err := mail.ParseAddress("<" + local + "@host>")
 	if literal, ok := strings.CutPrefix(domain, "["); ok {
 		literal, ok = strings.CutSuffix(literal, "]")
 		return err == nil && ok && (isIPv4(literal) || isIPv6(strings.TrimPrefix(literal, "IPv6:")))

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"uuid"
 
 	"github.com/oncelog/oncelog/internal/schema"
 )
@@ -61,7 +62,7 @@ func (c *Client) resolveHeader(ctx context.Context, at Place, named, b []byte) (
 }
 
 func (c *Client) fetchByGUID(ctx context.Context, guid [16]byte) (*schema.Schema, error) {
-	path := fmt.Sprintf("/schemas/guids/%x-%x-%x-%x-%x", guid[:4], guid[4:6], guid[6:8], guid[8:10], guid[10:])
+	path := "/schemas/guids/" + uuid.UUID(guid).String()
 	var one stored
 	if err := c.Get(ctx, path, &one); err != nil {
 		return nil, err

@@ -75,14 +75,14 @@ func (h *History) findRejections() {
 func (r *Rejection) ofOtherTopics() (others []*Rejection) {
 	topics := []string{r.Topic}
 	for name := range strings.FieldsSeq(r.Rejected) {
-		dash := strings.LastIndex(name, "-")
-		partition, err := strconv.ParseInt(name[dash+1:], 10, 32)
-		if err != nil || dash <= 0 || slices.Contains(topics, name[:dash]) { // no topic has a name that cannot be parsed
+		topic, number, _ := strings.CutLast(name, "-")
+		partition, err := strconv.ParseInt(number, 10, 32)
+		if err != nil || topic == "" || slices.Contains(topics, topic) { // no topic has a name that cannot be parsed
 			continue
 		}
 		other := *r
 		other.Event = &Event{new(*r.Event.Event), r.Request, r.position}
-		other.Topic, other.Partition, other.Sequence = name[:dash], int32(partition), -1
+		other.Topic, other.Partition, other.Sequence = topic, int32(partition), -1
 		topics, others = append(topics, other.Topic), append(others, &other)
 	}
 	return others

@@ -57,15 +57,15 @@ func Because(err error, message string) string {
 
 // ParsePartition parses TOPIC:PARTITION.
 func ParsePartition(arg string) (string, int32, error) {
-	i := strings.LastIndexByte(arg, ':')
-	if i <= 0 {
+	topic, number, ok := strings.CutLast(arg, ":")
+	if !ok || topic == "" {
 		return "", 0, Usage("name a partition as TOPIC:PARTITION, not %q", arg)
 	}
-	n, err := strconv.ParseInt(arg[i+1:], 10, 32)
+	n, err := strconv.ParseInt(number, 10, 32)
 	if err != nil || n < 0 {
 		return "", 0, Usage("name a partition as TOPIC:PARTITION with a number, not %q", arg)
 	}
-	return arg[:i], int32(n), nil
+	return topic, int32(n), nil
 }
 
 // BrokerSetting returns the value of the named setting on the first broker that the cluster lists.

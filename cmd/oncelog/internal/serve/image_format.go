@@ -51,11 +51,11 @@ func (f *serveFlags) applyFormatArguments(text string, properties map[string]str
 func nameControllers(properties map[string]string, list string) error {
 	var voters []string
 	for one := range strings.SplitSeq(list, ",") {
-		at := strings.LastIndex(one, ":")
+		voter, _, _ := strings.CutLast(one, ":")
 		if strings.Count(one, ":") < 2 || !strings.Contains(one, "@") {
 			return cli.Usage("--initial-controllers: %q must be ID@HOST:PORT:DIRECTORY_ID", one)
 		}
-		voters = append(voters, strings.TrimSpace(one[:at]))
+		voters = append(voters, strings.TrimSpace(voter))
 	}
 	setDefault(properties, "controller.quorum.voters", strings.Join(voters, ","))
 	delete(properties, "controller.quorum.bootstrap.servers") // they are for brokers that join later
