@@ -57,7 +57,7 @@ func (b *Broker) describeCluster(ctx context.Context, req *kmsg.DescribeClusterR
 		one := protocol.Append(&resp.Brokers)
 		one.NodeID, one.Host, one.Port, one.IsFenced = known.ID, host, port, fenced
 		if known.Rack != "" {
-			one.Rack = kmsg.StringPtr(known.Rack)
+			one.Rack = new(known.Rack)
 		}
 	}
 	return nil

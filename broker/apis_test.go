@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -33,9 +34,7 @@ func openOn(t testing.TB, disk vfs.FS, static map[string]string) (*Broker, *memn
 	t.Helper()
 	network := memnet.New()
 	all := map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"}
-	for name, value := range static {
-		all[name] = value
-	}
+	maps.Copy(all, static)
 	b, err := Open(t.Context(), Config{Properties: all, FS: disk, Listen: network.Listen, Dial: network.Dial})
 	if err != nil {
 		t.Fatal(err)

@@ -278,7 +278,7 @@ func (j *judge) offsets(ids map[string]kadm.TopicID) {
 // before the crash.
 func (j *judge) producerIDs() {
 	j.t.Helper()
-	for _, txid := range []*string{nil, kmsg.StringPtr("four")} {
+	for _, txid := range []*string{nil, new("four")} {
 		r := kmsg.NewPtrInitProducerIDRequest()
 		r.TransactionalID, r.TransactionTimeoutMillis = txid, 5000
 		got := initialised(j.t, j.s, r)

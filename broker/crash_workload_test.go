@@ -157,7 +157,7 @@ func (h *history) run() {
 }
 
 func (h *history) createTopic(name string) {
-	configs := map[string]*string{"internal.segment.bytes": kadm.StringPtr("600")}
+	configs := map[string]*string{"internal.segment.bytes": new("600")}
 	for key, value := range crashTopics[name] {
 		configs[key] = &value
 	}
@@ -267,7 +267,7 @@ func (h *history) alter(topic, name, value string) span {
 }
 
 func (h *history) newProducerID() {
-	for _, txid := range []*string{nil, kmsg.StringPtr("four")} {
+	for _, txid := range []*string{nil, new("four")} {
 		r := kmsg.NewPtrInitProducerIDRequest()
 		r.TransactionalID, r.TransactionTimeoutMillis = txid, 5000
 		var id int64

@@ -118,8 +118,7 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 		if header, err := record.Peek(p.batch); err == nil {
 			e.ProducerID, e.ProducerEpoch, e.Sequence, e.LastSequence = header.ProducerID(), header.ProducerEpoch(), header.BaseSequence(), header.LastSequence()
 		}
-		var order *log.OutOfOrder
-		if errors.As(p.err, &order) {
+		if order, ok := errors.AsType[*log.OutOfOrder](p.err); ok {
 			e.WantSequence = order.Want
 		}
 		if p.topic != nil && errors.Is(p.err, kerr.InvalidRecord) {

@@ -78,8 +78,8 @@ func fillNames(v reflect.Value) {
 	case v.Kind() == reflect.String && v.Len() == 0:
 		v.SetString("a")
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			fillNames(v.Field(i))
+		for _, field := range v.Fields() {
+			fillNames(field)
 		}
 	case v.Kind() == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))

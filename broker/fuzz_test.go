@@ -169,7 +169,7 @@ func fruitful() []kmsg.Request {
 	commit.Version, commit.Group, commit.Generation = 8, "g", -1
 	commit.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{kmsg.NewOffsetCommitRequestTopicPartition()}}}
 	begin := kmsg.NewPtrInitProducerIDRequest()
-	begin.Version, begin.TransactionalID, begin.TransactionTimeoutMillis = 4, kmsg.StringPtr("x"), 1000
+	begin.Version, begin.TransactionalID, begin.TransactionTimeoutMillis = 4, new("x"), 1000
 	add := kmsg.NewPtrAddPartitionsToTxnRequest()
 	add.Version, add.TransactionalID, add.ProducerID = 3, "x", 0
 	add.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0, 1}}}

@@ -176,7 +176,7 @@ func TestProducerIDsAreGivenOnceAcrossRestarts(t *testing.T) {
 		s := start(t, brokertest.Options{})
 		given := map[string]bool{}
 		for range 3 {
-			for _, txid := range []*string{nil, nil, kmsg.StringPtr("shop")} {
+			for _, txid := range []*string{nil, nil, new("shop")} {
 				req := kmsg.NewPtrInitProducerIDRequest()
 				req.TransactionalID, req.TransactionTimeoutMillis = txid, 60000
 				got := initialised(t, s, req)

@@ -71,7 +71,7 @@ func TestHostileGroups(t *testing.T) {
 			r.Generation, r.MemberID = 5, "nobody"
 		})},
 		{number: 92, what: "5000 bytes of metadata", want: code(12), send: committed(func(_ *kmsg.OffsetCommitRequest, p *kmsg.OffsetCommitRequestTopicPartition) {
-			p.Metadata = kmsg.StringPtr(strings.Repeat("x", 5000))
+			p.Metadata = new(strings.Repeat("x", 5000))
 		})},
 		{number: 93, what: "offset -5", want: code(0), send: committed(func(_ *kmsg.OffsetCommitRequest, p *kmsg.OffsetCommitRequestTopicPartition) {
 			p.Offset = -5

@@ -145,7 +145,7 @@ func manyTopics(h *hostile) {
 	r := kmsg.NewPtrMetadataRequest()
 	r.Version = 8
 	for i := range 100_000 {
-		r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: kmsg.StringPtr(fmt.Sprint("none-", i))})
+		r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint("none-", i))})
 	}
 	answer := h.ask(r).(*kmsg.MetadataResponse)
 	if len(answer.Topics) != len(r.Topics) || answer.Topics[99_999].ErrorCode != 3 {

@@ -77,7 +77,7 @@ func TestMetadataCreatesForTenSeconds(t *testing.T) {
 		r := kmsg.NewPtrMetadataRequest()
 		r.Version, r.AllowAutoTopicCreation = 8, true
 		for i := range 20 {
-			r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: kmsg.StringPtr(fmt.Sprint("new-", i))})
+			r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint("new-", i))})
 		}
 		sent := frame(r)
 		began := time.Now()

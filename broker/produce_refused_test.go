@@ -81,7 +81,7 @@ func TestProduceOfHalfAProducer(t *testing.T) {
 	topic := withTopic(t, b, "t", 1)
 	none := record.NoProducer()
 	none.Transactional = true
-	if got := put(t, b, "t", 0, batchOf(none, "a"), kmsg.StringPtr("shop")); got.ErrorCode != 0 || got.BaseOffset != 0 {
+	if got := put(t, b, "t", 0, batchOf(none, "a"), new("shop")); got.ErrorCode != 0 || got.BaseOffset != 0 {
 		t.Fatalf("without a producer id: %+v", got)
 	}
 	if got := topic.partitions[0].LastStableOffset(); got != 1 {

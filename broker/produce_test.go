@@ -37,7 +37,7 @@ func TestGuardGoneBeforeTheAppend(t *testing.T) {
 				t.Fatal(err)
 			}
 			init := kmsg.NewPtrInitProducerIDRequest()
-			init.Version, init.TransactionalID, init.TransactionTimeoutMillis = 5, kmsg.StringPtr("shop"), 60000
+			init.Version, init.TransactionalID, init.TransactionTimeoutMillis = 5, new("shop"), 60000
 			got := ask(t, b, init, kmsg.NewPtrInitProducerIDResponse())
 			if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
 				t.Fatal(err)
@@ -70,7 +70,7 @@ func TestProduceNamesEachRejectedRecord(t *testing.T) {
 	r := kmsg.NewIncrementalAlterConfigsRequestResource()
 	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeTopic, "t"
 	c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	c.Name, c.Value = "cleanup.policy", kmsg.StringPtr("compact")
+	c.Name, c.Value = "cleanup.policy", new("compact")
 	r.Configs = append(r.Configs, c)
 	alter.Resources = append(alter.Resources, r)
 	if code := ask(t, b, alter, kmsg.NewPtrIncrementalAlterConfigsResponse()).Resources[0].ErrorCode; code != 0 {

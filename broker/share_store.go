@@ -40,7 +40,7 @@ var _ share.Store = shareStore{}
 // Initialize implements share.Store. It has the share coordinator initialize the state of key with stateEpoch and the start offset.
 func (s shareStore) Initialize(ctx context.Context, key delivery.Key, stateEpoch int32, start int64) error {
 	return s.replace(ctx, sharestore.Request{
-		Kind: sharestore.Initialize, Key: key, Update: delivery.Update{StateEpoch: stateEpoch, Start: start},
+		Kind: sharestore.Initialize, Key: key, StateEpoch: stateEpoch, Start: start,
 	})
 }
 
@@ -48,7 +48,7 @@ func (s shareStore) Initialize(ctx context.Context, key delivery.Key, stateEpoch
 // stateEpoch and the start offset.
 func (s shareStore) Reset(ctx context.Context, key delivery.Key, stateEpoch int32, start int64) error {
 	return s.replace(ctx, sharestore.Request{
-		Kind: sharestore.Reset, Key: key, Update: delivery.Update{StateEpoch: stateEpoch, Start: start},
+		Kind: sharestore.Reset, Key: key, StateEpoch: stateEpoch, Start: start,
 	})
 }
 
@@ -62,7 +62,7 @@ func (s shareStore) Forget(ctx context.Context, key delivery.Key, u delivery.Upd
 // Read implements share.Store. It returns the stored state of key from its share coordinator, for the partition's
 // leader in leaderEpoch.
 func (s shareStore) Read(ctx context.Context, key delivery.Key, leaderEpoch int32) (delivery.Snapshot, error) {
-	return s.ask(ctx, sharestore.Request{Kind: sharestore.Read, Key: key, Update: delivery.Update{LeaderEpoch: leaderEpoch}})
+	return s.ask(ctx, sharestore.Request{Kind: sharestore.Read, Key: key, LeaderEpoch: leaderEpoch})
 }
 
 // Write implements share.Store. It has the share coordinator store the update u to the state of key.

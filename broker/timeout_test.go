@@ -45,7 +45,7 @@ func TestShortTimeoutsAreAnsweredTruly(t *testing.T) {
 				}
 				remove := kmsg.NewPtrDeleteTopicsRequest()
 				remove.Version, remove.TimeoutMillis = 6, timeout
-				remove.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: kmsg.StringPtr("t")}}
+				remove.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}
 				expect("DeleteTopics", ask(t, b, remove, kmsg.NewPtrDeleteTopicsResponse()).Topics[0].ErrorCode, timeout <= 0)
 			})
 		})

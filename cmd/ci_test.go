@@ -26,14 +26,14 @@ func newCheckout(t *testing.T) checkout {
 		c.write(name, readFile(t, name))
 	}
 	c.write("bin/skipped.txt", "SKIPPED TestDisk\n")
-	for _, name := range strings.Fields("go npm sleep strace prlimit chromium-headless-shell") {
+	for name := range strings.FieldsSeq("go npm sleep strace prlimit chromium-headless-shell") {
 		c.standIn(name, "")
 	}
 	c.standIn("make", `echo "made: $*"`)
 	c.standIn("nice", `exec "$@"`)
 	c.standIn("id", "echo 0")
 	c.standIn("uname", "echo Linux")
-	for _, name := range strings.Fields("awk cat cp date dirname echo env getconf mkdir mktemp mv rm sed tee xargs") {
+	for name := range strings.FieldsSeq("awk cat cp date dirname echo env getconf mkdir mktemp mv rm sed tee xargs") {
 		path, err := exec.LookPath(name)
 		c.must(err)
 		c.must(os.Symlink(path, filepath.Join(c.dir, "bin", name)))

@@ -19,10 +19,8 @@ func TestBatchReadsBackAsBuilt(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []stored{{
-		RecordBatch: kmsg.RecordBatch{
-			PartitionLeaderEpoch: -1, Magic: 2, Attributes: attributeTransactional, LastOffsetDelta: 2, FirstTimestamp: 5000, MaxTimestamp: 5002,
-			ProducerID: 7, ProducerEpoch: 3, FirstSequence: 1<<31 - 1, NumRecords: 3,
-		},
+		PartitionLeaderEpoch: -1, Magic: 2, Attributes: attributeTransactional, LastOffsetDelta: 2, FirstTimestamp: 5000, MaxTimestamp: 5002,
+		ProducerID: 7, ProducerEpoch: 3, FirstSequence: 1<<31 - 1, NumRecords: 3,
 		values: []string{"a", "", "ccc"},
 		records: []kmsg.Record{
 			{Length: 7, Value: []byte("a")},
@@ -30,10 +28,8 @@ func TestBatchReadsBackAsBuilt(t *testing.T) {
 			{Length: 9, TimestampDelta: 2, TimestampDelta64: 2, OffsetDelta: 2, Value: []byte("ccc")},
 		},
 	}, {
-		RecordBatch: kmsg.RecordBatch{
-			PartitionLeaderEpoch: -1, Magic: 2, FirstTimestamp: 6000, MaxTimestamp: 6000,
-			ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: 1,
-		},
+		PartitionLeaderEpoch: -1, Magic: 2, FirstTimestamp: 6000, MaxTimestamp: 6000,
+		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: 1,
 		values:  []string{"x"},
 		records: []kmsg.Record{{Length: 7, Value: []byte("x")}},
 	}}

@@ -49,7 +49,7 @@ func (h *heartbeats) applyResponse(epoch int32, isNew bool, assigned []kmsg.Cons
 // newConsumer returns a KIP-848 group member that subscribes to topics and has not joined yet. A non-empty instance
 // makes it static.
 func (t *T) newConsumer(group, instance string, topics ...*topic) *consumer {
-	c := &consumer{heartbeats: heartbeats{t: t, group: group, id: t.name("member"), topics: topics}}
+	c := &consumer{t: t, group: group, id: t.name("member"), topics: topics}
 	if instance != "" {
 		c.instance = &instance
 	}

@@ -98,7 +98,7 @@ type shareConsumer struct {
 // newShareConsumer returns a share group member that subscribes to topics and has not joined yet. Its id has the form
 // of a UUID, because brokers reject longer ids.
 func (t *T) newShareConsumer(group string, topics ...*topic) *shareConsumer {
-	return &shareConsumer{heartbeats: heartbeats{t: t, group: group, id: uuid.New().String(), topics: topics}}
+	return &shareConsumer{t: t, group: group, id: uuid.New().String(), topics: topics}
 }
 
 // request builds a ShareGroupHeartbeat with the given member epoch. For joinEpoch it includes the subscribed topics.

@@ -9,7 +9,7 @@ import (
 
 func TestVisibleDropsAbortedTransactions(t *testing.T) {
 	data := func(offset, pid int64, value string) stored {
-		b := stored{RecordBatch: kmsg.RecordBatch{FirstOffset: offset, ProducerID: pid}, values: []string{value}}
+		b := stored{FirstOffset: offset, ProducerID: pid, values: []string{value}}
 		if pid > 0 {
 			b.Attributes = attributeTransactional
 		}

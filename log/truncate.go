@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/oncelog/oncelog/protocol/record"
@@ -113,8 +114,8 @@ func (l *Log) dropSegmentsAfter(base int64) error {
 	if len(later) == 0 {
 		return nil
 	}
-	for i := len(later) - 1; i >= 0; i-- {
-		if err := l.removeSegment(later[i]); err != nil {
+	for _, newest := range slices.Backward(later) {
+		if err := l.removeSegment(newest); err != nil {
 			return err
 		}
 	}

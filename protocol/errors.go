@@ -20,8 +20,7 @@ func Code(err error) int16 {
 	if err == nil {
 		return 0
 	}
-	var known *kerr.Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*kerr.Error](err); ok {
 		return known.Code
 	}
 	if isContextError(err) {

@@ -62,7 +62,7 @@ func TestLargeHonestRequestPasses(t *testing.T) {
 	r := kmsg.NewPtrMetadataRequest()
 	for range 100_000 {
 		topic := kmsg.NewMetadataRequestTopic()
-		topic.Topic = kmsg.StringPtr("t")
+		topic.Topic = new("t")
 		r.Topics = append(r.Topics, topic)
 	}
 	for _, version := range []int16{0, 9, 12} {

@@ -23,9 +23,9 @@ func TestTheFirstErrorOfAResponseIsFound(t *testing.T) {
 		deep.Topics = append(deep.Topics, one)
 	}
 	named := kmsg.NewPtrCreateTopicsResponse()
-	named.Topics = []kmsg.CreateTopicsResponseTopic{{ErrorCode: 36, ErrorMessage: kmsg.StringPtr("topic t is there")}}
+	named.Topics = []kmsg.CreateTopicsResponseTopic{{ErrorCode: 36, ErrorMessage: new("topic t is there")}}
 	unknown := kmsg.NewPtrMetadataResponse()
-	unknown.Topics = []kmsg.MetadataResponseTopic{{ErrorCode: 3, Topic: kmsg.StringPtr("orders")}}
+	unknown.Topics = []kmsg.MetadataResponseTopic{{ErrorCode: 3, Topic: new("orders")}}
 	byID := kmsg.NewPtrMetadataResponse()
 	byID.Topics = []kmsg.MetadataResponseTopic{{ErrorCode: 100}}
 	for _, test := range []struct {

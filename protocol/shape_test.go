@@ -58,8 +58,8 @@ func populate(v reflect.Value, r *rand.Rand) {
 			}
 			return
 		}
-		for i := range v.NumField() {
-			populate(v.Field(i), r)
+		for _, field := range v.Fields() {
+			populate(field, r)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (t *groupTransport) newBarrier() *raft.AppendEntriesRequest {
 }
 
 func newTimeoutNow() *raft.TimeoutNowRequest {
-	return &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	return &raft.TimeoutNowRequest{ProtocolVersion: raft.ProtocolVersionMax}
 }
 
 // sendTimeoutNow makes the only voter of a group elect itself. It blocks until the request is queued or the transport stops.

@@ -104,8 +104,8 @@ func TestEntriesNewerThanTheirLeaderAreRefused(t *testing.T) {
 		g := p.group.Load()
 		last, term := p.Log().LastIndex(), g.raft.CurrentTerm()
 		request := &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(1)), Addr: []byte(serverAddress(1))},
-			Term:      term, PrevLogEntry: last, PrevLogTerm: p.Log().LastTerm(),
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(serverID(1)), Addr: []byte(serverAddress(1)),
+			Term: term, PrevLogEntry: last, PrevLogTerm: p.Log().LastTerm(),
 			Entries: []*raft.Log{{Index: last + 1, Term: term + 1, Type: raft.LogNoop}},
 		}
 		if _, err := g.transport.receive(request)(t.Context()); err == nil || !strings.Contains(err.Error(), "the leader that sends it") {

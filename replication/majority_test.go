@@ -349,12 +349,10 @@ func TestCandidateEndsStranding(t *testing.T) {
 		}
 		candidate := old.node.cfg.NodeID%3 + 1
 		request := &raft.RequestVoteRequest{
-			RPCHeader: raft.RPCHeader{
-				ProtocolVersion: raft.ProtocolVersionMax,
-				ID:              []byte(serverID(candidate)),
-				Addr:            transport.CandidateName(candidate),
-			},
-			Term: uint64(epoch) + 1, LeadershipTransfer: true, // its log is empty, so it gets no vote
+			ProtocolVersion: raft.ProtocolVersionMax,
+			ID:              []byte(serverID(candidate)),
+			Addr:            transport.CandidateName(candidate),
+			Term:            uint64(epoch) + 1, LeadershipTransfer: true, // its log is empty, so it gets no vote
 		}
 		if _, err := old.group.Load().transport.receive(request)(t.Context()); err != nil {
 			t.Fatal(err)

@@ -9,7 +9,7 @@ type reader struct {
 	flexible bool // compact lengths and tagged fields (KIP-482)
 }
 
-func readerOf(b []byte) reader { return reader{Reader: kbin.Reader{Src: b}} }
+func readerOf(b []byte) reader { return reader{Src: b} }
 
 // cut puts the reader into its error state, as if the input were truncated.
 func (r *reader) cut() { r.Span(-1) }

@@ -101,7 +101,7 @@ func (c command) client() context.Context {
 // participants parses the command's "parts=topic-0,topic-1" argument.
 func (c command) participants() []Participant {
 	var ps []Participant
-	for _, name := range strings.Split(c.args["parts"], ",") {
+	for name := range strings.SplitSeq(c.args["parts"], ",") {
 		topic, number, _ := strings.CutLast(name, "-")
 		n, err := strconv.Atoi(number)
 		if err != nil {

@@ -116,7 +116,7 @@ func TestTransactionalIDExpiresAfterSevenVirtualDays(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})
 		client := newClient(t, s)
 		r := kmsg.NewPtrInitProducerIDRequest()
-		r.TransactionalID, r.TransactionTimeoutMillis = kmsg.StringPtr("id"), 60_000
+		r.TransactionalID, r.TransactionTimeoutMillis = new("id"), 60_000
 		resp, err := r.RequestWith(t.Context(), client)
 		if err := errors.Join(err, kerr.ErrorForCode(resp.ErrorCode)); err != nil {
 			t.Fatal(err)

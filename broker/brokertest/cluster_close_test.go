@@ -18,7 +18,7 @@ func TestAKilledCoordinatorWaitsForNoMajority(t *testing.T) {
 		client := clusterClient(t, c)
 		_, node := coordinated(t, client, "payments")
 		init := kmsg.NewPtrInitProducerIDRequest()
-		init.TransactionalID, init.TransactionTimeoutMillis = kmsg.StringPtr("payments"), 60_000
+		init.TransactionalID, init.TransactionTimeoutMillis = new("payments"), 60_000
 		cutOff(c, node)
 		answered := make(chan struct{})
 		go func() {

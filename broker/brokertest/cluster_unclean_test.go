@@ -26,7 +26,7 @@ func uncleanCluster(t *testing.T, allowed string) (*brokertest.Cluster, *kgo.Cli
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "orders", -1, -1
 	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}
-	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "unclean.leader.election.enable", Value: &allowed}, {Name: "min.insync.replicas", Value: kmsg.StringPtr("1")}}
+	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "unclean.leader.election.enable", Value: &allowed}, {Name: "min.insync.replicas", Value: new("1")}}
 	create.Topics = append(create.Topics, topic)
 	if _, err := create.RequestWith(t.Context(), client); err != nil {
 		t.Fatal(err)

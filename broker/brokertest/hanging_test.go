@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/log/vfs"
 )
@@ -50,7 +49,7 @@ func TestTransactionAfterAPowerFailureOfASingleBroker(t *testing.T) {
 func losePowerInATransaction(s *scene) *kadm.Client {
 	client := clusterClient(s.T, s.Cluster, kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Second))
 	admin := kadm.NewClient(client)
-	_, err := admin.AlterTopicConfigs(s.Context(), []kadm.AlterConfig{{Name: "flush.messages", Value: kmsg.StringPtr("1")}}, "t")
+	_, err := admin.AlterTopicConfigs(s.Context(), []kadm.AlterConfig{{Name: "flush.messages", Value: new("1")}}, "t")
 	s.must(err) // simulates the kernel flushing one file before another
 	s.must(client.BeginTransaction())
 	s.must(client.ProduceSync(s.Context(), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr())

@@ -17,7 +17,7 @@ import (
 // inSyncAt returns the sorted in-sync replicas of the test partition in a broker's Metadata response.
 func (s *scene) inSyncAt(node int32) []int32 {
 	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("t")}}
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: new("t")}}
 	resp, err := s.ask(node, req)
 	s.must(err)
 	return slices.Sorted(slices.Values(resp.(*kmsg.MetadataResponse).Topics[0].Partitions[0].ISR))

@@ -100,8 +100,7 @@ func run(c net.Conn, step string) string {
 		return "closed"
 	}
 	name := func(code int16) string {
-		var e *kerr.Error
-		if errors.As(kerr.ErrorForCode(code), &e) {
+		if e, ok := errors.AsType[*kerr.Error](kerr.ErrorForCode(code)); ok {
 			return e.Message
 		}
 		return "ok"

@@ -226,7 +226,7 @@ func (c *permissionCluster) prepare(t *testing.T, admin net.Conn) {
 	c.ready(t, admin, 0, "g")
 	c.until(t, func() int16 {
 		init := kmsg.NewPtrInitProducerIDRequest()
-		init.Version, init.TransactionalID, init.TransactionTimeoutMillis = 4, kmsg.StringPtr("x"), 60000
+		init.Version, init.TransactionalID, init.TransactionTimeoutMillis = 4, new("x"), 60000
 		producer = must(roundTrip(admin, init))(t).(*kmsg.InitProducerIDResponse)
 		return producer.ErrorCode
 	})

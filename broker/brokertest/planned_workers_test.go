@@ -45,7 +45,7 @@ func (w *worker) round(n int) error {
 	if n%roundsPerProducer == 0 {
 		w.txnID = nil
 		if w.txn != nil {
-			w.txnID = kmsg.StringPtr(fmt.Sprint(w.name, " ", n))
+			w.txnID = new(fmt.Sprint(w.name, " ", n))
 		}
 		if err := w.initProducer(); err != nil {
 			return err

@@ -185,7 +185,7 @@ func TestATransactionEndsWithAReset(t *testing.T) {
 func TestAResetTakesBackSettingsAndFaults(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		admin := kadm.NewClient(clusterClient(t, c))
-		large := kadm.AlterConfig{Op: kadm.SetConfig, Name: "message.max.bytes", Value: kadm.StringPtr("77")}
+		large := kadm.AlterConfig{Op: kadm.SetConfig, Name: "message.max.bytes", Value: new("77")}
 		if _, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{large}); err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -77,9 +78,7 @@ func (c ca) client(subject pkix.Name) *tls.Config {
 func merge(all ...map[string]string) map[string]string {
 	merged := map[string]string{}
 	for _, one := range all {
-		for name, value := range one {
-			merged[name] = value
-		}
+		maps.Copy(merged, one)
 	}
 	return merged
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/internal/testing/sweep"
@@ -55,7 +54,7 @@ func TestUncleanElectionWhenTooFewReplicasAreIntact(t *testing.T) {
 }
 
 func recoverWithOneIntact(s *scene, intact int32, automatic bool) {
-	enable := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: kmsg.StringPtr(fmt.Sprint(automatic))}}
+	enable := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new(fmt.Sprint(automatic))}}
 	_, err := kadm.NewClient(clusterClient(s.T, s.Cluster)).AlterTopicConfigs(s.Context(), enable, "t")
 	s.must(err)
 	s.write("on all", 1)

@@ -111,7 +111,7 @@ func (t transition) joinKnown(req *kmsg.JoinGroupRequest, client ClientInfo, wai
 // if it can. It returns the group metadata record to append, if any.
 func (t transition) addMember(id string, req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	m := &member{
-		liveness:         liveness{joined: fetching.Now()},
+		joined:           fetching.Now(),
 		id:               id,
 		instanceID:       req.InstanceID,
 		clientID:         client.ID,

@@ -84,7 +84,7 @@ func (c *Coordinator) shareStarts(req *kmsg.AlterShareGroupOffsetsRequest) (star
 				refused[partition{t.Topic, p.Partition}] = kerr.UnknownTopicOrPartition
 				continue
 			}
-			start := ShareStart{Partition: consumer.Partition{Topic: id, Index: p.Partition}, Offset: p.StartOffset, Anew: true}
+			start := ShareStart{Topic: id, Index: p.Partition, Offset: p.StartOffset, Anew: true}
 			if i, again := at[start.Partition]; again {
 				starts[i] = start
 				continue

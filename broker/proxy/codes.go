@@ -76,8 +76,8 @@ func setErrorCodes(response kmsg.Response, code int16) bool {
 		return true
 	}
 	var fields []reflect.Value
-	for i := range v.NumField() {
-		eachErrorCode(v.Field(i), func(f reflect.Value) { fields = append(fields, f) })
+	for _, field := range v.Fields() {
+		eachErrorCode(field, func(f reflect.Value) { fields = append(fields, f) })
 	}
 	if setEncoded(response, fields, code) {
 		return true
@@ -131,8 +131,8 @@ func eachErrorCode(list reflect.Value, do func(reflect.Value)) (found bool) {
 	for i := range list.Len() {
 		element := list.Index(i)
 		within := false
-		for j := range element.NumField() {
-			within = eachErrorCode(element.Field(j), do) || within
+		for _, field := range element.Fields() {
+			within = eachErrorCode(field, do) || within
 		}
 		if !within {
 			for _, name := range errorFields {
@@ -157,8 +157,8 @@ func ErrorCodes(response kmsg.Response) []string {
 		}
 	}
 	v := reflect.ValueOf(response).Elem()
-	for i := range v.NumField() {
-		eachErrorCode(v.Field(i), add)
+	for _, field := range v.Fields() {
+		eachErrorCode(field, add)
 	}
 	if top := v.FieldByName("ErrorCode"); top.IsValid() && (len(names) == 0 || top.Int() != 0) {
 		add(top)

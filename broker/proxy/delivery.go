@@ -49,7 +49,7 @@ func (s *session) fetchOf(e *exchange) []byte {
 func (s *session) resume(pending []decision.Pending) {
 	s.queue = make(chan *exchange, maxInFlight+len(pending))
 	for _, request := range pending {
-		e := &exchange{arrival: arrival{request: request.Request, resumed: true}}
+		e := &exchange{request: request.Request, resumed: true}
 		if s.queue <- e; request.Frame != nil {
 			s.fetch.Store(&keptFetch{e, request.Frame})
 		}

@@ -58,7 +58,7 @@ func (s *session) rejectTopics(ctx context.Context, e *exchange, request *kmsg.M
 		e.lookup.names = append(e.lookup.names, at.topic)
 	}
 	if e.lookup.pending = len(requests); len(requests) > 1 {
-		first := &exchange{arrival: arrival{request: e.request}, plan: plan{lookup: e.lookup}}
+		first := &exchange{request: e.request, lookup: e.lookup}
 		if err := s.forward(ctx, first, e.reframe(frame, requests[0]), true); err != nil {
 			s.abandon(e)
 			return err

@@ -106,7 +106,7 @@ func (s *session) forwardRequests(ctx context.Context) error {
 			return fmt.Errorf("SaslHandshake v0 is not supported; use v1: %w", protocol.ErrClose)
 		}
 		s.identify(request)
-		e := &exchange{arrival: arrival{request: request}}
+		e := &exchange{request: request}
 		s.keepFetch(e, head, size)
 		if deletesOffsets(request) {
 			commits.Of(s.p.faults).Offsets.Forget()
@@ -184,7 +184,7 @@ func (s *session) rejectVersion(ctx context.Context, r protocol.Request, size in
 	if err != nil {
 		return err
 	}
-	return s.enqueue(ctx, &exchange{arrival: arrival{request: r}, plan: plan{local: local}})
+	return s.enqueue(ctx, &exchange{request: r, local: local})
 }
 
 func (s *session) enqueue(ctx context.Context, e *exchange) error {

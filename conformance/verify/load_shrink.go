@@ -18,8 +18,8 @@ import (
 func (n names) shrinking() map[string]map[string]*string {
 	short := func(policy string) map[string]*string {
 		return map[string]*string{
-			"cleanup.policy": &policy, "segment.ms": kadm.StringPtr("300"), "retention.bytes": kadm.StringPtr("4096"),
-			"min.cleanable.dirty.ratio": kadm.StringPtr("0.01"), "delete.retention.ms": kadm.StringPtr("100"),
+			"cleanup.policy": &policy, "segment.ms": new("300"), "retention.bytes": new("4096"),
+			"min.cleanable.dirty.ratio": new("0.01"), "delete.retention.ms": new("100"),
 		}
 	}
 	return map[string]map[string]*string{

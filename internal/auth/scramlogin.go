@@ -49,7 +49,7 @@ func newScram(mechanism string, users Users) (func() Exchange, error) {
 			if c, e.known = users(mechanism, user); len(c.Salt) == 0 {
 				return scram.StoredCredentials{}, errUnknownUser
 			}
-			return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}, StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
+			return scram.StoredCredentials{Salt: string(c.Salt), Iters: int(c.Iterations), StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
 		})
 		if err != nil {
 			panic("auth: " + err.Error()) // the library fails only for a nil function

@@ -145,7 +145,7 @@ func (t *Tracker) Begin(r Request) *Attempt {
 // transactionStepLocked records a request of a transactional producer, and returns the keys that it commits.
 func (t *Tracker) transactionStepLocked(r Request) []key {
 	id := r.TransactionalID
-	commit := key{Subject: Subject{TransactionalID: id}}
+	commit := key{TransactionalID: id}
 	abort := key{Subject: commit.Subject, abort: true}
 	// A producer that starts again or aborts has given up on its commit, even if a delayed response still arrives.
 	if e := t.entries[commit]; e != nil && (e.latest.state == Failed || r.API == kmsg.InitProducerID || r.Abort) {

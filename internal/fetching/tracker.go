@@ -150,7 +150,7 @@ func (f *Fetch) Add(p Partition, topicID [16]byte, valid bool) (held bool) {
 	defer c.mu.Unlock()
 	s := c.streams[key]
 	if s == nil || s.TopicID != topicID {
-		s = &stream{Stream: Stream{Partition: p, TopicID: topicID, Group: f.Group}, held: f.Group == ""}
+		s = &stream{Partition: p, TopicID: topicID, Group: f.Group, held: f.Group == ""}
 		c.streams[key] = s
 	}
 	s.Client, s.Member = f.Client, f.Member

@@ -29,7 +29,7 @@ func Configure(ctx context.Context, client *kgo.Client, group string, settings m
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-		config.Name, config.Value = name, kmsg.StringPtr(settings[name])
+		config.Name, config.Value = name, new(settings[name])
 		resource.Configs = append(resource.Configs, config)
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()

@@ -92,8 +92,7 @@ func (n *node) crash(mode CrashMode, rng *rand.Rand) {
 
 // rollBack undoes all changes to the simulated file since its last sync.
 func (n *node) rollBack() {
-	for i := len(n.undo) - 1; i >= 0; i-- {
-		u := n.undo[i]
+	for _, u := range slices.Backward(n.undo) {
 		if u.size < int64(len(n.data)) {
 			n.data = n.data[:u.size]
 		} else {

@@ -34,7 +34,7 @@ func TestARingKeepsTheNewestOfEachLane(t *testing.T) {
 	r := NewRing(3)
 	s := r.Sink(2)
 	add(s, Fence, "a")
-	for _, topic := range strings.Split("bcdefg", "") {
+	for topic := range strings.SplitSeq("bcdefg", "") {
 		add(s, Append, topic)
 	}
 	add(s, Marker, "h")

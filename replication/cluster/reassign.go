@@ -100,8 +100,7 @@ func (r refused) err() error {
 
 func refusedBy(err error) refused {
 	r := refused{Code: kerr.UnknownServerError.Code, Message: err.Error()}
-	var code *kerr.Error
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		r.Code = code.Code
 	} else if errors.Is(err, context.DeadlineExceeded) {
 		r.Code = kerr.RequestTimedOut.Code

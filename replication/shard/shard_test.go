@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -100,9 +101,7 @@ func (r *rig) values(t *testing.T) map[string]string {
 	t.Helper()
 	got := map[string]string{}
 	err := r.View(t.Context(), func(v *kv) {
-		for k, value := range v.values {
-			got[k] = value
-		}
+		maps.Copy(got, v.values)
 	})
 	if err != nil {
 		t.Fatalf("View: %v", err)

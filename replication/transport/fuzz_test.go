@@ -96,8 +96,8 @@ func requests() []any {
 		&raft.RequestPreVoteRequest{RPCHeader: h, Term: 4, LastLogIndex: 9, LastLogTerm: 3},
 		&raft.TimeoutNowRequest{RPCHeader: h},
 		&Install{
-			InstallSnapshotRequest: raft.InstallSnapshotRequest{RPCHeader: h, Term: 4, Configuration: []byte("c"), ConfigurationIndex: 5},
-			State:                  []byte("state"),
+			RPCHeader: h, Term: 4, Configuration: []byte("c"), ConfigurationIndex: 5,
+			State: []byte("state"),
 		},
 	}
 }

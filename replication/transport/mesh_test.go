@@ -158,17 +158,15 @@ func TestRequestsArriveAsTheyWereSent(t *testing.T) {
 			{&raft.RequestPreVoteRequest{RPCHeader: h, Term: 8, LastLogIndex: 3, LastLogTerm: 2}, &raft.RequestPreVoteResponse{Term: 9}},
 			{&raft.TimeoutNowRequest{RPCHeader: h}, &raft.TimeoutNowResponse{}},
 			{&Install{
-				InstallSnapshotRequest: raft.InstallSnapshotRequest{
-					RPCHeader:          h,
-					SnapshotVersion:    raft.SnapshotVersionMax,
-					Term:               8,
-					LastLogIndex:       3,
-					LastLogTerm:        2,
-					Configuration:      []byte("members"),
-					ConfigurationIndex: 1,
-					Size:               5,
-				},
-				State: []byte("state"),
+				RPCHeader:          h,
+				SnapshotVersion:    raft.SnapshotVersionMax,
+				Term:               8,
+				LastLogIndex:       3,
+				LastLogTerm:        2,
+				Configuration:      []byte("members"),
+				ConfigurationIndex: 1,
+				Size:               5,
+				State:              []byte("state"),
 			}, &raft.InstallSnapshotResponse{Term: 8, Success: true}},
 		} {
 			two.setHandler(func(any) (any, error) { return c.response, nil })

@@ -275,7 +275,7 @@ func TestAShareGroupIsWaitedFor(t *testing.T) {
 		fromStart := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		fromStart.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest")}},
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
 		}}
 		if _, err := fromStart.RequestWith(s.Context(), s.client()); err != nil {
 			s.Fatal(err)

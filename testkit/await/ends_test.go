@@ -50,8 +50,8 @@ func (s stage) configureWorkers() {
 	request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
-			{Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest")},
-			{Name: "share.isolation.level", Value: kmsg.StringPtr("read_committed")},
+			{Name: "share.auto.offset.reset", Value: new("earliest")},
+			{Name: "share.isolation.level", Value: new("read_committed")},
 		},
 	}}
 	if _, err := request.RequestWith(s.Context(), s.client()); err != nil {

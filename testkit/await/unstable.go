@@ -42,7 +42,7 @@ type tail struct {
 }
 
 func newTail(start int64) *tail {
-	return &tail{Tally: progress.Tally{End: math.MaxInt64, Open: map[int64][]progress.Span{}}, start: start, next: start}
+	return &tail{End: math.MaxInt64, Open: map[int64][]progress.Span{}, start: start, next: start}
 }
 
 // A blockage describes the transactions at which read_committed consumers of a topic stop.

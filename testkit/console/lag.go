@@ -127,7 +127,7 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 	topics := map[string]bool{}
 	row := func(at TopicAndPart) *groupPartition {
 		if rows[at] == nil {
-			rows[at] = &groupPartition{Offset: Offset{TopicAndPart: at, Committed: -1, Lag: -1}, Start: -1, End: -1}
+			rows[at] = &groupPartition{TopicAndPart: at, Committed: -1, Lag: -1, Start: -1, End: -1}
 			topics[at.Topic] = true
 		}
 		return rows[at]

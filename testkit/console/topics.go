@@ -73,7 +73,7 @@ func (c *clients) create(ctx context.Context, req NewTopic) error {
 	admin.SetTimeoutMillis(int32(creationTime.Milliseconds()))
 	configs := map[string]*string{}
 	if req.Compacted {
-		configs["cleanup.policy"] = kadm.StringPtr("compact")
+		configs["cleanup.policy"] = new("compact")
 	}
 	created, err := admin.CreateTopic(ctx, req.Partitions, -1, configs, req.Topic) // -1: the brokers' default
 	if err != nil && created.ErrMessage != "" {

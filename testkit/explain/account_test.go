@@ -266,7 +266,7 @@ func TestAFailedTestGetsTheAccountUnlessHarmIsCertain(t *testing.T) {
 		if got := brief(); got != want {
 			t.Errorf("got\n%s", got)
 		}
-		for _, name := range strings.Fields("a b c d e f g h i j k l m n\x1b") {
+		for name := range strings.FieldsSeq("a b c d e f g h i j k l m n\x1b") {
 			s.consume(name, "of "+name).Close()
 		}
 		got := brief()

@@ -23,7 +23,7 @@ func late(t *testing.T, client *kgo.Client, producer int64) {
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: producer, Transactional: true})
 	b.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("late")})
 	request := kmsg.NewPtrProduceRequest()
-	request.TransactionID, request.Acks, request.TimeoutMillis = kmsg.StringPtr("gone"), -1, 1000
+	request.TransactionID, request.Acks, request.TimeoutMillis = new("gone"), -1, 1000
 	topic, partition := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
 	topic.Topic, partition.Records = "orders", b.Build()
 	topic.Partitions = append(topic.Partitions, partition)

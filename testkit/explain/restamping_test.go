@@ -68,7 +68,7 @@ func (p *restamper) Flush(ctx context.Context) error {
 
 func (p *restamper) attempt(ctx context.Context, r *kgo.Record) error {
 	metadata := kmsg.NewPtrMetadataRequest()
-	metadata.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("orders")}}
+	metadata.Topics = []kmsg.MetadataRequestTopic{{Topic: new("orders")}}
 	cluster, err := metadata.RequestWith(ctx, p.client)
 	if err != nil {
 		return err

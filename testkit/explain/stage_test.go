@@ -244,7 +244,7 @@ func (b sending) then(first int32) sending {
 // leader returns the node id of the topic's leader.
 func (s *stage) leader() int {
 	r, t := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
-	t.Topic = kmsg.StringPtr(topic)
+	t.Topic = new(topic)
 	r.Topics = append(r.Topics, t)
 	return int(ask[*kmsg.MetadataResponse](s, "asks", 1, r).Topics[0].Partitions[0].Leader)
 }

@@ -47,7 +47,7 @@ func (m *matcher) hiddenWaits(writes []*write, settled func(*write) int64, faile
 		if len(w.records) == 0 {
 			continue
 		}
-		own := timedRecord{write: w, wait: wait{since: w.createdAt(w.records[0])}, settled: settled(w)}
+		own := timedRecord{write: w, since: w.createdAt(w.records[0]), settled: settled(w)}
 		q := queues[w.Client]
 		tried := history.During(failed[content{w.Client, w.records[0].digest}], max(q.last, w.At-longestBackoff), w.At)
 		if len(tried) > 0 {

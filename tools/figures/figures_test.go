@@ -78,7 +78,7 @@ func TestWritePage(t *testing.T) {
 }
 
 func TestABadValueGivesNoTables(t *testing.T) {
-	s := &session{plan: plan{starts: 3, rounds: 3, warmUps: 3, workRecords: 1, rateRecords: 1}, measured: results{}, warmUp: results{}}
+	s := &session{starts: 3, rounds: 3, warmUps: 3, workRecords: 1, rateRecords: 1, measured: results{}, warmUp: results{}}
 	good := []float64{1, 3, 2}
 	for _, f := range slices.Concat(newFigures, rateFigures, cpuFigures) {
 		for _, one := range targets {

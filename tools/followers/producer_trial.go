@@ -44,7 +44,7 @@ func tryProducers(ctx context.Context, c *cluster, s situation, names []string) 
 	if len(names) == 0 {
 		return fmt.Errorf("-clients must name one of %s for this outage", strings.Join(producerClients, ","))
 	}
-	t := &producerTrial{operator: operator{cluster: c, brokers: s.brokers}, situation: s, processes: map[string]*producerProcess{}}
+	t := &producerTrial{cluster: c, brokers: s.brokers, situation: s, processes: map[string]*producerProcess{}}
 	if t.client, err = c.client(kgo.RetryTimeout(*stepTimeout)); err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func (t *serviceTrial) block(ctx context.Context, group, assignor string) error 
 	const timeoutMillis = 600_000
 	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{ordersTopic}}
 	join := kmsg.NewPtrJoinGroupRequest()
-	join.Group, join.InstanceID, join.ProtocolType = group, kmsg.StringPtr(blockerID), "consumer"
+	join.Group, join.InstanceID, join.ProtocolType = group, new(blockerID), "consumer"
 	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = timeoutMillis, timeoutMillis
 	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: assignor, Metadata: subscription.AppendTo(nil)}}
 	joined, err := join.RequestWith(ctx, t.client)
@@ -149,7 +149,7 @@ func (t *serviceTrial) awaitBlocked(ctx context.Context, group string) error {
 // unblock removes the member of block. node is the group's coordinator.
 func (t *serviceTrial) unblock(ctx context.Context, node int32, group string) error {
 	leave := kmsg.NewPtrLeaveGroupRequest()
-	leave.Group, leave.Members = group, []kmsg.LeaveGroupRequestMember{{InstanceID: kmsg.StringPtr(blockerID)}}
+	leave.Group, leave.Members = group, []kmsg.LeaveGroupRequestMember{{InstanceID: new(blockerID)}}
 	left, err := leave.RequestWith(ctx, retrying{t.client.Broker(int(node))})
 	if err == nil {
 		err = kerr.ErrorForCode(left.ErrorCode)

@@ -48,7 +48,7 @@ type serviceTrial struct {
 func tryServices(ctx context.Context, c *cluster, d disruption, libraries []string) (err error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	t := &serviceTrial{operator: operator{cluster: c, brokers: d.brokers}, disruption: d, libraries: libraries, stalled: map[string]bool{}}
+	t := &serviceTrial{cluster: c, brokers: d.brokers, disruption: d, libraries: libraries, stalled: map[string]bool{}}
 	if t.client, err = c.client(kgo.RetryTimeout(*stepTimeout)); err != nil {
 		return err
 	}

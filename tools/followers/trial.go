@@ -69,7 +69,7 @@ func createTopic(ctx context.Context, c *cluster, client *kgo.Client) (follower 
 		return 0, err
 	}
 	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(ordersTopic)}}
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(ordersTopic)}}
 	err = waitFor(ctx, "the topic has a leader", func() (bool, error) {
 		response, err := request.RequestWith(ctx, client)
 		if err != nil {

@@ -80,7 +80,7 @@ func TestOtherTestsCanContradictEffectivelyOnce(t *testing.T) {
 		"[clean shutdown](clients.md#clean-shutdown)":                         "**effectively once**",
 		"[consume, transform, produce](clients.md#consume-transform-produce)": "**effectively once only in these runs**",
 	} {
-		r := row{framework: &framework{failures: failures}, judged: judged{Guarantee: "effectively once"}}
+		r := row{framework: &framework{failures: failures}, Guarantee: "effectively once"}
 		if got := r.Cell(); got != want {
 			t.Errorf("if the client broke %s: %s, want %s", failures, got, want)
 		}

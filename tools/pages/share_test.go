@@ -131,7 +131,7 @@ func TestTheLogShowsWhereDeadLettersWent(t *testing.T) {
 	create, letters := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
 	letters.Topic = "dlq.orders"
 	letters.NumPartitions, letters.ReplicationFactor = 1, -1
-	letters.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "errors.deadletterqueue.group.enable", Value: kmsg.StringPtr("true")}}
+	letters.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "errors.deadletterqueue.group.enable", Value: new("true")}}
 	create.Topics = append(create.Topics, letters)
 	if _, err := create.RequestWith(t.Context(), shop); err != nil {
 		t.Fatal(err)

@@ -60,7 +60,7 @@ func TestOnlyTheTrueVerdictPasses(t *testing.T) {
 	} {
 		v, err := readVerdict([]byte(`{"tried": [{"what": "killed"}], "effects": [` + c.effects + `]}`))
 		if err == nil {
-			err = (&task{pattern: pattern{truth: c.truth}}).check(v, c.exitCode)
+			err = (&task{truth: c.truth}).check(v, c.exitCode)
 		}
 		if (err == nil) != (c.wantError == "") || err != nil && !strings.Contains(err.Error(), c.wantError) {
 			t.Errorf("%s: error %v, want %q", c.name, err, c.wantError)
@@ -69,7 +69,7 @@ func TestOnlyTheTrueVerdictPasses(t *testing.T) {
 }
 
 func TestAShortenedTryMustNotExitWith0(t *testing.T) {
-	short := task{pattern: pattern{truth: effectivelyOnce}, runs: 12}
+	short := task{truth: effectivelyOnce, runs: 12}
 	for code, passes := range map[int]bool{0: false, 1: false, 4: true} {
 		if err := short.check(verdict{Verdict: effectivelyOnce, soFar: true}, code); (err == nil) != passes {
 			t.Errorf("exit code %d: %v", code, err)

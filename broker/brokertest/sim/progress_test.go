@@ -221,9 +221,9 @@ func (n *nemesis) probe(ctx context.Context, o *operator, p partition, leader in
 		return n.probeOffsets(ctx, o, leader)
 	case transactionsTopic:
 		req := kmsg.NewPtrInitProducerIDRequest()
-		req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr("probe"), 1000
+		req.TransactionalID, req.TransactionTimeoutMillis = new("probe"), 1000
 		if n.isParted { // a new id needs a producer id, and the coordinator gets those from the controller
-			req.TransactionalID = kmsg.StringPtr(knownTransactionalID)
+			req.TransactionalID = new(knownTransactionalID)
 		}
 		resp, err := ask[*kmsg.InitProducerIDResponse](ctx, o, leader, req)
 		if err != nil {

@@ -297,7 +297,7 @@ func (n *nemesis) prepare(ctx context.Context, options []kgo.Opt) error {
 		return err
 	}
 	results, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{
-		{Name: "internal.segment.bytes", Value: kadm.StringPtr("2000")}, {Name: "min.cleanable.dirty.ratio", Value: kadm.StringPtr("0.01")},
+		{Name: "internal.segment.bytes", Value: new("2000")}, {Name: "min.cleanable.dirty.ratio", Value: new("0.01")},
 	}, offsetsTopic, transactionsTopic)
 	for _, r := range results {
 		err = errors.Join(err, r.Err)

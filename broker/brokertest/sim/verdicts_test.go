@@ -18,7 +18,7 @@ import (
 // withOnePartition runs a test on three brokers that hold one partition, and no clients.
 func withOnePartition(t *testing.T, test func(*testing.T, *nemesis)) {
 	synctest.Test(t, func(t *testing.T) {
-		p := plan{world: world{brokers: 3, replicas: 3, coordinators: 3, minInSync: 1}}
+		p := plan{brokers: 3, replicas: 3, coordinators: 3, minInSync: 1}
 		n := newNemesis(t, p, slog.New(slog.DiscardHandler), counts{})
 		defer n.operator.close()
 		options := []kgo.Opt{kgo.SeedBrokers(n.cluster.Addresses()...), kgo.Dialer(n.cluster.Network.Host(outside).Dial)}

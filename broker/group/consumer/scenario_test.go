@@ -109,8 +109,7 @@ func (p player) parse(text string) (list []Partition) {
 }
 
 func told(err error) string {
-	var code *kerr.Error
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return code.Message + ": " + strings.TrimSuffix(strings.TrimSuffix(err.Error(), code.Error()), ": ")
 	}
 	return "ok"
@@ -236,7 +235,7 @@ func (p player) upgrade(args map[string]string) string {
 		has := p.parse(args[id])
 		old.Members = append(old.Members, ClassicMember{
 			ID: id, ClientID: "old", RebalanceTimeout: 30_000, Assignment: classicAssignment(has, []byte{0, 1}, p.topics),
-			Classic: Classic{SessionTimeout: 10_000, Protocols: []Protocol{{Name: old.Protocol, Metadata: p.subscription([]string{"orders"}, has)}}},
+			SessionTimeout: 10_000, Protocols: []Protocol{{Name: old.Protocol, Metadata: p.subscription([]string{"orders"}, has)}},
 		})
 		p.epochs[id] = old.Generation
 	}

@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -18,14 +19,14 @@ func TestPrecedence(t *testing.T) {
 		{ClientID: Of("app")}, {ClientID: Default},
 	}
 	l := Limits{}
-	for i := len(order) - 1; i >= 0; i-- {
-		l.Set(ProducerBytes, order[i], float64(i+1))
+	for i, o := range slices.Backward(order) {
+		l.Set(ProducerBytes, o, float64(i+1))
 		limit, by, ok := l.Find(ProducerBytes, c)
 		if !ok || limit != float64(i+1) {
-			t.Errorf("%v: limit %v, %v, want %d", order[i], limit, ok, i+1)
+			t.Errorf("%v: limit %v, %v, want %d", o, limit, ok, i+1)
 		}
-		if (by.User != "") != (order[i].User != "") || (by.ClientID != "") != (order[i].ClientID != "") || by.User == Default || by.ClientID == Default {
-			t.Errorf("%v is shared by %v", order[i], by)
+		if (by.User != "") != (o.User != "") || (by.ClientID != "") != (o.ClientID != "") || by.User == Default || by.ClientID == Default {
+			t.Errorf("%v is shared by %v", o, by)
 		}
 	}
 	if _, _, ok := l.Find(ConsumerBytes, c); ok {

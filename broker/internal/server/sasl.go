@@ -144,8 +144,7 @@ func (l *login) Step(ctx context.Context, token []byte) (response []byte, lifeti
 		during = "re-authentication"
 	}
 	message := fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s", during, l.mechanism)
-	var refusal *auth.Refusal
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*auth.Refusal](err); ok {
 		message = refusal.Text
 	}
 	l.fail(kerr.SaslAuthenticationFailed, err)

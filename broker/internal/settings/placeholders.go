@@ -185,8 +185,7 @@ func fileValue(files vfs.FS, allowed pathFilter, path, key string) (string, erro
 		return "", err
 	}
 	found, err := ReadProperties(bytes.NewReader(content))
-	var wrong *textfile.LineError
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*textfile.LineError](err); ok {
 		cause := wrong.Err
 		for inner := errors.Unwrap(cause); inner != nil; inner = errors.Unwrap(cause) {
 			cause = inner // the outer errors quote the line, which may contain a secret

@@ -16,7 +16,7 @@ func table(t *testing.T) *protocol.Table {
 		protocol.On(0, 5, func(context.Context, *kmsg.ApiVersionsRequest, *kmsg.ApiVersionsResponse) error { return nil }),
 		protocol.On(0, 13, func(_ context.Context, _ *kmsg.MetadataRequest, r *kmsg.MetadataResponse) error {
 			r.Topics = append(r.Topics, kmsg.NewMetadataResponseTopic())
-			r.Topics[0].Topic = kmsg.StringPtr("t")
+			r.Topics[0].Topic = new("t")
 			return nil
 		}),
 		protocol.On(0, 0, func(context.Context, *kmsg.OffsetDeleteRequest, *kmsg.OffsetDeleteResponse) error { return nil }),

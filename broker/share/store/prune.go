@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/oncelog/oncelog/broker/share/delivery"
 )
 
 // A partition of __share_group_state is not compacted: the newest update of a key is meaningless without the earlier
@@ -70,7 +68,7 @@ func (v *view) outdated(deleted func(topicID [16]byte) bool) (changes []Request)
 	for key, e := range v.entries {
 		switch {
 		case deleted(key.Topic):
-			changes = append(changes, Request{Kind: Delete, Key: key, Update: delivery.Update{Created: e.Created}})
+			changes = append(changes, Request{Kind: Delete, Key: key, Created: e.Created})
 		case v.next-e.offset > keep:
 			changes = append(changes, Request{Kind: rewrite, Key: key})
 		}

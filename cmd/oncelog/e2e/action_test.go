@@ -154,7 +154,7 @@ func (r actionRun) withProgram(t *testing.T, script string) {
 func TestActionChecksTheDownloadWithoutShasum(t *testing.T) {
 	for _, damaged := range []bool{false, true} {
 		run := newActionRun(t)
-		for _, name := range strings.Fields("bash dirname mkdir cp sha256sum tar gzip touch tee grep cat") {
+		for name := range strings.FieldsSeq("bash dirname mkdir cp sha256sum tar gzip touch tee grep cat") {
 			path, err := exec.LookPath(name)
 			if err != nil {
 				t.Skipf("needs %s", name)

@@ -65,7 +65,7 @@ func startWithCertificate(t *testing.T, setup, server, ca, host string) string {
 // advertisedHosts returns the hosts that the brokers at bootstrap advertise. secure is nil for a listener without TLS.
 func advertisedHosts(t *testing.T, bootstrap string, secure *tls.Config) (hosts []string) {
 	t.Helper()
-	for _, address := range strings.Split(bootstrap, ",") {
+	for address := range strings.SplitSeq(bootstrap, ",") {
 		client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DialTLSConfig(secure))
 		if err != nil {
 			t.Fatal(err)

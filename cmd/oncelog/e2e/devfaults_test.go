@@ -163,7 +163,7 @@ func TestDevFaultsOfProcesses(t *testing.T) {
 // lasted blocks until the fault rule id has no lasting fault, such as a killed or paused broker, in effect.
 func (f *faulty) lasted(id string) {
 	f.Helper()
-	untilLed(f.T, &process{banner: banner{Bootstrap: f.control}}, new(json.RawMessage), func() bool {
+	untilLed(f.T, &process{Bootstrap: f.control}, new(json.RawMessage), func() bool {
 		var rules proxy.Rules
 		f.fault(&rules, "list")
 		for _, r := range rules.Rules {

@@ -176,7 +176,7 @@ func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
 	}
 	others := strings.Join(strings.Split(r.p.Bootstrap, ",")[1:], ",")
 	var partitions []admin.PartitionRow
-	untilLed(t, &process{banner: banner{Bootstrap: others}}, &partitions, func() bool {
+	untilLed(t, &process{Bootstrap: others}, &partitions, func() bool {
 		for _, p := range partitions {
 			if p.Leader < 2 {
 				return false

@@ -148,7 +148,7 @@ func prepareForPageCommands(t *testing.T, address string) {
 	if code, _, errOut := execute(t, "", "topic", "create", "orders", "-b", address); code != cli.ExitOK {
 		t.Fatal(errOut)
 	}
-	lockFour(t, &process{banner: banner{Bootstrap: address}})
+	lockFour(t, &process{Bootstrap: address})
 	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.TransactionalID("pay-1"), kgo.DefaultProduceTopic("orders"),
 		kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"))
 	if err != nil {

@@ -31,7 +31,7 @@ type illCluster struct {
 
 func startIllCluster(t *testing.T) *illCluster {
 	args := []string{"dev", "--brokers", "3", "--faults", "--port", "0", "--console-port", "0"}
-	for _, setting := range strings.Fields(`offsets.topic.replication.factor=1 offsets.topic.num.partitions=3
+	for setting := range strings.FieldsSeq(`offsets.topic.replication.factor=1 offsets.topic.num.partitions=3
 		transaction.state.log.replication.factor=1 transaction.state.log.num.partitions=3 transaction.state.log.min.isr=1
 		share.coordinator.state.topic.num.partitions=1 group.share.assignment.interval.ms=0`) {
 		args = append(args, "--set", setting)
@@ -114,7 +114,7 @@ func (c *illCluster) keys(prefix, topic string) (lost, kept string) {
 func (c *illCluster) awaitNoLeader() {
 	for _, other := range strings.Split(c.Bootstrap, ",")[1:] {
 		var status admin.ClusterStatus
-		one := &process{banner: banner{Bootstrap: other}}
+		one := &process{Bootstrap: other}
 		untilLed(c.T, one, &status, func() bool {
 			return len(status.Leaderless) == 3 && len(status.Brokers) == 3 && status.Brokers[0].Fenced
 		}, "cluster", "status")

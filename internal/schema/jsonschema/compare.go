@@ -200,7 +200,7 @@ func limits(old, next *node) (found []change) {
 		"object": "maxProperties minProperties",
 		"array":  "maxItems minItems maxContains minContains",
 	}
-	for _, keyword := range strings.Fields(keywords[old.kind]) {
+	for keyword := range strings.FieldsSeq(keywords[old.kind]) {
 		before, after := old.limit(keyword), next.limit(keyword)
 		how := ""
 		if after != "" && before == "" {

@@ -50,7 +50,7 @@ var keywords = [...]struct {
 func newLoader(x *index) *loader {
 	l := &loader{index: x, draft: x.top.draft, about: map[string]string{}, loaded: map[*ordered.Value]*node{}}
 	for _, group := range keywords {
-		for _, name := range strings.Fields(group.names) {
+		for name := range strings.FieldsSeq(group.names) {
 			if l.draft >= group.first && l.draft <= group.last {
 				l.about[name] = group.kind
 			}

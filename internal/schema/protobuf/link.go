@@ -88,7 +88,7 @@ type fileCopy struct {
 
 func (c *fileCopy) markEntries() {
 	for _, m := range c.entries {
-		m.Options.MapEntry = proto.Bool(true)
+		m.Options.MapEntry = new(true)
 	}
 }
 

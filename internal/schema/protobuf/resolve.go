@@ -232,7 +232,7 @@ func (s *fileSet) resolve(file *source) {
 		for _, option := range writtenOptions(optionsOf(element)) {
 			if first := option.Name[0]; first.GetIsExtension() {
 				if found := s.find(s.extensions, file, scope, first.GetNamePart()); found != nil {
-					first.NamePart = proto.String(found.name)
+					first.NamePart = new(found.name)
 					file.usesOptions = true
 				}
 			}

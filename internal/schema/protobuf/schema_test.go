@@ -175,7 +175,7 @@ func TestWrongDescriptors(t *testing.T) {
 		wantError(t, err, "which the descriptor does not have")
 	}
 	file := descriptorOf(t, s)
-	file.Syntax = proto.String("editions")
+	file.Syntax = new("editions")
 	_, err := Parse(inBase64(t, file), nil)
 	wantError(t, err, "editions are not supported")
 }

@@ -139,7 +139,7 @@ func arrange(messages []*descriptorpb.DescriptorProto, fields []*descriptorpb.Fi
 		}
 		m.NestedType = arrange(m.NestedType, slices.Concat(m.Field, m.Extension))
 		if removeOptions(m, func(o *descriptorpb.UninterpretedOption) bool { return o.Name[0].GetNamePart() == "map_entry" }) {
-			m.Options.MapEntry = proto.Bool(hasKeyAndValue(m))
+			m.Options.MapEntry = new(hasKeyAndValue(m))
 		}
 	}
 	return append(declared, implied...)

@@ -2,14 +2,12 @@ package readers
 
 import (
 	"testing"
-
-	"github.com/oncelog/oncelog/internal/fetching"
 )
 
 func TestAJumpOfAPossibleMemberIsNoSkip(t *testing.T) {
 	for want, groups := range [][]string{{"billing", "mail"}, nil} {
-		before := &Range{Entry: fetching.Entry{End: 3}, Candidates: groups}
-		after := &Range{Entry: fetching.Entry{First: 6, End: 9}, Candidates: groups}
+		before := &Range{End: 3, Candidates: groups}
+		after := &Range{First: 6, End: 9, Candidates: groups}
 		after.Last.At, after.Node, before.Node = 1, 1, 1
 		reader := Reader{Client: "kgo", Ranges: []*Range{after, before}}
 		if got := reader.Skips(); len(got) != want {

@@ -285,7 +285,7 @@ func TestSettingsAreChecked(t *testing.T) {
 
 func TestTransactionBackoff(t *testing.T) {
 	addr := target(t)
-	r := &run{Options: Options{Kind: Txn}, s: small(Txn)}
+	r := &run{Kind: Txn, s: small(Txn)}
 	for set, want := range map[time.Duration]time.Duration{0: 20 * time.Millisecond, time.Millisecond: time.Millisecond} {
 		r.s.TransactionBackoff = Seconds(set)
 		client, err := kgo.NewClient(append(r.producerOptions(0), kgo.SeedBrokers(addr))...)

@@ -101,7 +101,7 @@ func (bug plantedBug) run(t *testing.T, wantExit int, expect string, ids ...stri
 			t.Error(err)
 		}
 	}()
-	f := suiteFlags{Config: conformance.Config{Brokers: []string{b.Addr().String()}, Filter: ids, Destructive: true}}
+	f := suiteFlags{Brokers: []string{b.Addr().String()}, Filter: ids, Destructive: true}
 	if err := f.readExpect(strings.NewReader(expect)); err != nil {
 		t.Fatal(err)
 	}

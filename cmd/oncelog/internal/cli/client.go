@@ -369,7 +369,7 @@ func (a *App) Connected(ctx context.Context, do func(context.Context, *kgo.Clien
 // Source: AbstractConfig.automaticConfigProvidersFilter.
 func checkProviders(properties map[string]string, options string) error {
 	const option = "-Dorg.apache.kafka.automatic.config.providers="
-	for _, one := range strings.Fields(options) {
+	for one := range strings.FieldsSeq(options) {
 		allowed, ok := strings.CutPrefix(one, option)
 		for name, class := range properties {
 			if ok && strings.HasPrefix(name, "config.providers.") && strings.HasSuffix(name, ".class") && !slices.Contains(strings.Split(allowed, ","), class) {

@@ -155,12 +155,10 @@ func ExitCode(ctx context.Context, err error) int {
 	if ctx.Err() != nil {
 		return ExitInterrupted
 	}
-	var exit *exitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exitError](err); ok {
 		return exit.code
 	}
-	var ended *processes.EndedError // a broker of dev --processes, which has printed the cause
-	if errors.As(err, &ended) {
+	if ended, ok := errors.AsType[*processes.EndedError](err); ok { // a broker of dev --processes, which has printed the cause
 		return max(ended.ExitCode(), ExitFailed)
 	}
 	switch {

@@ -152,8 +152,7 @@ func runWait(ctx context.Context, a *cli.App, wait func(context.Context, *await.
 			return collected.Events
 		}})
 	}, options...)
-	var missing *await.MissingError
-	if errors.As(err, &missing) {
+	if _, ok := errors.AsType[*await.MissingError](err); ok {
 		return cli.Failed(cli.ExitFailed, "%w", err)
 	}
 	return err

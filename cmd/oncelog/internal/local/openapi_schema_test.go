@@ -203,8 +203,7 @@ func (s *schemas) ofNonNil(t reflect.Type) object {
 }
 
 func (s *schemas) fields(t reflect.Type, into object) {
-	for i := range t.NumField() {
-		field := t.Field(i)
+	for field := range t.Fields() {
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if field.Anonymous && name == "" && field.Type.Kind() == reflect.Struct {
 			s.fields(field.Type, into)

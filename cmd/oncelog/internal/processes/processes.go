@@ -272,8 +272,7 @@ func (p *Brokers) reset(ctx context.Context, query string, fixture []byte) error
 			continue
 		}
 		response, err := sendRequest(ctx, http.MethodPost, one.URL()+"/api/reset"+query, p.Token, fixture)
-		var unanswered *url.Error
-		if errors.As(err, &unanswered) {
+		if _, ok := errors.AsType[*url.Error](err); ok {
 			return fmt.Errorf("broker %d did not respond, so the reset may be incomplete; run it again: %w", one.ID, err)
 		}
 		if err != nil {

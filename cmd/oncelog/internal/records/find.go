@@ -30,7 +30,7 @@ type findFlags struct {
 
 // FindCommand returns the command "oncelog find".
 func FindCommand(a *cli.App) *cobra.Command {
-	f := findFlags{recordPrinter: recordPrinter{states: true}}
+	f := findFlags{states: true}
 	cmd := a.ClientFlagsOn(&cobra.Command{
 		Use:   "find TEXT",
 		Short: "Search the keys, values and headers of records, newest first",

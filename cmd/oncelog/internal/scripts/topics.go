@@ -58,10 +58,9 @@ func (c *call) topics(ctx context.Context, args []string) error {
 	}
 	// Scripts search standard output for the name of a topic, so it must not get the addresses of a connection error.
 	summary := "The request has failed."
-	var rejected *rejection
 	if errors.Is(err, errTimeout) {
 		summary = "Timed out waiting for a node assignment."
-	} else if errors.As(err, &rejected) {
+	} else if rejected, ok := errors.AsType[*rejection](err); ok {
 		summary = rejected.message
 	}
 	return errors.Join(err, c.print("Error while executing topic command : "+summary+"\n"))

@@ -66,7 +66,7 @@ const foundingWait = "oncelog.founding.wait.ms"
 
 // DevCommand returns the command "oncelog dev".
 func DevCommand(a *cli.App) *cobra.Command {
-	f := devFlags{brokerFlags: brokerFlags{troubles: true}}
+	f := devFlags{troubles: true}
 	var strict, ownSession bool
 	cmd := &cobra.Command{
 		Use:        "dev",

@@ -173,7 +173,7 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 func PlanProcesses(
 	a *cli.App, count int, dir string, settings map[string]string, logs func(id int32) io.Writer,
 ) (*local.Plan, *processes.Brokers, error) {
-	f := devFlags{brokers: count, headless: true, listener: plaintext, brokerFlags: brokerFlags{verbose: true}}
+	f := devFlags{brokers: count, headless: true, listener: plaintext, verbose: true}
 	properties := maps.Clone(settings)
 	if err := f.setCommon(properties, dir); err != nil {
 		return nil, nil, err

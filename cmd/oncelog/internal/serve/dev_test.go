@@ -81,7 +81,7 @@ func TestInherit(t *testing.T) {
 // its absolute path, so that they can be pasted into a client that runs in another directory.
 func TestSettingsAreReadyToPaste(t *testing.T) {
 	t.Chdir(t.TempDir())
-	s := devSecurity{Setup: login.Setup{TLS: true, Users: []login.User{{Name: "alice", Password: "secret"}}}}
+	s := devSecurity{TLS: true, Users: []login.User{{Name: "alice", Password: "secret"}}}
 	if err := s.Open("data"); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestSettingsAreReadyToPaste(t *testing.T) {
 }
 
 func TestSettingsForALogHaveNoPassword(t *testing.T) {
-	s := devSecurity{Setup: login.Setup{Users: []login.User{{Name: "al", Password: "sesame77"}}}}
+	s := devSecurity{Users: []login.User{{Name: "al", Password: "sesame77"}}}
 	if err := s.Open(t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +124,7 @@ func TestOwnSettingsWinOverTheVariableOfTheStrictMode(t *testing.T) {
 		"the setting":       {nil, []string{"oncelog.strict=false"}, "false", "0"},
 		"another delay":     {nil, []string{RebalanceDelaySetting + "=5"}, "true", "5"},
 	} {
-		f := devFlags{brokers: 1, strict: c.flag, brokerFlags: brokerFlags{set: c.set}}
+		f := devFlags{brokers: 1, strict: c.flag, set: c.set}
 		got, err := f.devProperties(false)
 		if err != nil || got[strictmode.Setting] != c.strict || got[RebalanceDelaySetting] != c.delay {
 			t.Errorf("%s: got %v, %v", name, got, err)

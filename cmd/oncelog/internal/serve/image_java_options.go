@@ -25,7 +25,7 @@ const (
 // are ignored.
 func applyJavaOptions(properties map[string]string, options string) error {
 	protocols := listenerProtocols(properties)
-	for _, option := range strings.Fields(options) {
+	for option := range strings.FieldsSeq(options) {
 		if file, ok := strings.CutPrefix(option, loginFileOption); ok {
 			file = strings.TrimPrefix(strings.TrimPrefix(file, "="), "file:")
 			if err := useLoginFile(properties, protocols, file); err != nil {

@@ -15,11 +15,11 @@ func containerWith(mounts, files string) fs.FS {
 	if !strings.Contains(mounts, imageLogDirs) {
 		table += "3 1 8:1 /docker/volumes/" + strings.Repeat("a", 64) + "/_data " + imageLogDirs + " rw - ext4 /dev/sda rw\n"
 	}
-	for _, mount := range strings.Fields(mounts) {
+	for mount := range strings.FieldsSeq(mounts) {
 		table += "4 1 8:1 /docker/volumes/records/_data " + mount + " rw,relatime - ext4 /dev/sda rw\n"
 	}
 	root := fstest.MapFS{"proc/self/mountinfo": {Data: []byte(table)}}
-	for _, file := range strings.Fields(files) {
+	for file := range strings.FieldsSeq(files) {
 		root[file[1:]] = &fstest.MapFile{}
 	}
 	return root

@@ -46,7 +46,7 @@ func TestDevFollowsTheMemoryLimit(t *testing.T) {
 		"64 MiB":         {64 << 20, &devFlags{brokers: 1}, small},
 		"four processes": {256 << 20, &devFlags{brokers: 3, processes: true}, small},
 		"the user's settings": {
-			64 << 20, &devFlags{brokers: 1, brokerFlags: brokerFlags{set: []string{"queued.max.request.bytes=-1", eventsKept + "=20000"}}}, own,
+			64 << 20, &devFlags{brokers: 1, set: []string{"queued.max.request.bytes=-1", eventsKept + "=20000"}}, own,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestDevFollowsTheMemoryLimit(t *testing.T) {
 
 func TestEveryMemoryLimitGivesValidSettings(t *testing.T) {
 	for limit := int64(1 << 20); limit < 1<<30; limit *= 3 {
-		f := &devFlags{brokers: 5, processes: true, brokerFlags: brokerFlags{set: []string{"log.cleaner.threads=8"}}}
+		f := &devFlags{brokers: 5, processes: true, set: []string{"log.cleaner.threads=8"}}
 		if _, err := broker.TopicRulesOf(devIn(t, limit, f)); err != nil {
 			t.Errorf("%d bytes: %v", limit, err)
 		}

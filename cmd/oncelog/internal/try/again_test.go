@@ -93,7 +93,7 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			s.earlier = trace{untilFailure: past, inAll: append(past, tally{Step: story.Step{API: "OffsetCommit", Topic: "orders"}})}
+			s.earlier = trace{untilFailure: past, inAll: append(past, tally{API: "OffsetCommit", Topic: "orders"})}
 			was := verdict.Run{N: 1, Outcome: verdict.Broken, Effects: []judge.Wrong{{Effect: "receipts", Doubled: []string{"order-1"}}}}
 			f := plan.Failure{Act: act, Step: write}
 			r := s.repetition(t.Context(), s.Store.RunFolder("try", 1), &was).reproduce(t.Context(), f,

@@ -192,8 +192,7 @@ func (b *badRun) play(ctx context.Context) error {
 	}
 	for restarted := false; ; restarted = true {
 		goesOn, err := b.awaitLastRecord(ctx)
-		var own *programError
-		if errors.As(err, &own) {
+		if own, ok := errors.AsType[*programError](err); ok {
 			b.crashes = own.why
 			return nil
 		}

@@ -27,7 +27,7 @@ func oneSequence(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	lookup := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("receipts")}}}
+	lookup := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("receipts")}}}
 	found, err := lookup.RequestWith(ctx, c)
 	for i := 0; i < 3 && err == nil; i++ {
 		batch := record.NewBuilder(record.BuilderOptions{ProducerID: id, ProducerEpoch: epoch})

@@ -198,7 +198,7 @@ func (t *trial) readTopic(ctx context.Context, m *match.Matcher, topic string, l
 		if !found {
 			key, found = m.Record(r.Key, []byte(text))
 		}
-		one := result{Result: match.Result{Key: string(r.Key), Text: text}, compared: t.comparable(text)}
+		one := result{Key: string(r.Key), Text: text, compared: t.comparable(text)}
 		one.at = story.Location{Partition: r.Partition, Offset: r.Offset}
 		one.ownKey = cmp.Or(t.settings.Secrets.Hide(t.cluster.textOf(ctx, topic, r.Key)), noKey)
 		if found {
@@ -221,7 +221,7 @@ func (t *trial) readLines(ctx context.Context, m *match.Matcher, i int) (output,
 	lines.TakeBytes()
 	for lines.Scan() {
 		if key, found := m.Line(lines.Text()); !lines.Blank() && (found || o.query) {
-			o.results = append(o.results, result{Result: match.Result{Text: lines.Text()}, first: key, compared: t.comparable(lines.Text())})
+			o.results = append(o.results, result{Text: lines.Text(), first: key, compared: t.comparable(lines.Text())})
 		} else if !lines.Blank() && t.baseline.keepsKeyless && len(text) <= judge.MaxValues {
 			o.keyless = append(o.keyless, t.comparable(lines.Text()))
 		}

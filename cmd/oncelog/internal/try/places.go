@@ -87,11 +87,10 @@ func (s *session) confirmPlaces(ctx context.Context, t *trial, l *plan.Learned) 
 					story.ListOf(omitted, len(omitted)), phrase.Shorten(o.name, judge.MaxName), err, matchAdvice)
 			}
 		}
-		var ambiguous *match.AmbiguousError
 		l.Places[o.name], err = m.Confirm(o.texts(), fewer[i].texts(), omitted)
 		if err != nil && o.inferred {
 			l.Unjudged = append(l.Unjudged, o.name)
-		} else if errors.As(err, &ambiguous) {
+		} else if ambiguous, ok := errors.AsType[*match.AmbiguousError](err); ok {
 			return fmt.Errorf("oncelog cannot tell which input record a result in %s belongs to. This one has the keys %s:\n  %s\n%s",
 				phrase.Shorten(o.name, judge.MaxName), story.ListOf(ambiguous.Keys, len(ambiguous.Keys)),
 				story.InLine(phrase.Shorten(ambiguous.Text, maxQuoted)), matchAdvice)

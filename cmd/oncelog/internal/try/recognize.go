@@ -46,7 +46,7 @@ func (t *trial) clientHints() (string, error) {
 // goProgram returns the build information of the first Go executable in command, which may be a shell line, or nil if
 // there is none.
 func goProgram(command []string) *buildinfo.BuildInfo {
-	for _, word := range strings.Fields(strings.Join(command, " ")) {
+	for word := range strings.FieldsSeq(strings.Join(command, " ")) {
 		file, err := exec.LookPath(word)
 		if err != nil {
 			continue // it is not a program, or is in the directory of each run

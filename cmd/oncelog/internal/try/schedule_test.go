@@ -113,7 +113,7 @@ func TestATryEndsEarlyOnlyIfNoOutputHasAGuarantee(t *testing.T) {
 
 func TestASettledTryLeavesOutInputFromTransactions(t *testing.T) {
 	key := []string{"order-1"}
-	s := &session{result: new(verdict.Result), Options: Options{Store: verdict.Store{Dir: t.TempDir()}}}
+	s := &session{result: new(verdict.Result), Store: verdict.Store{Dir: t.TempDir()}}
 	s.result.Settings.Inputs = []string{"orders"}
 	s.result.Learned.Yields = []judge.Yield{{Effect: "a", Counts: map[string]int{key[0]: 1}}}
 	q := &schedule{endsEarly: true}

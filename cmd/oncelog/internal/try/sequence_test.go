@@ -68,9 +68,9 @@ func TestReusedSequences(t *testing.T) {
 		"the first never arrived":           {request{{values: a.values, act: fault.Drop}}, request{b}, false},
 		"the first was refused":             {request{{values: a.values, code: kerr.MessageTooLarge.Code}}, request{b}, false},
 		"another last sequence":             {request{{values: []string{"a", "c"}}}, request{b}, false},
-		"the next sequence":                 {request{a}, request{{BuilderOptions: options{BaseSequence: 1}, values: b.values}}, false},
-		"another epoch":                     {request{a}, request{{BuilderOptions: options{ProducerEpoch: 1}, values: b.values}}, false},
-		"another producer":                  {request{a}, request{{BuilderOptions: options{ProducerID: 1}, values: b.values}}, false},
+		"the next sequence":                 {request{a}, request{{BaseSequence: 1, values: b.values}}, false},
+		"another epoch":                     {request{a}, request{{ProducerEpoch: 1, values: b.values}}, false},
+		"another producer":                  {request{a}, request{{ProducerID: 1, values: b.values}}, false},
 		"another partition":                 {request{a}, request{{partition: 1, values: b.values}}, false},
 		"no idempotence": {
 			request{{BuilderOptions: record.NoProducer(), values: a.values}},

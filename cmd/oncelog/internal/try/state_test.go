@@ -34,7 +34,7 @@ func TestTheLaterPartRepeatsKeys(t *testing.T) {
 func TestEachWindowOfAKeyHasItsLastValue(t *testing.T) {
 	o := output{name: "totals", topic: true}
 	for i, key := range []string{"a@1", "a@2", "a@1", "b@1"} {
-		o.results = append(o.results, result{Result: match.Result{Key: key}, first: key[:1], compared: fmt.Sprint(i)})
+		o.results = append(o.results, result{Key: key, first: key[:1], compared: fmt.Sprint(i)})
 	}
 	if got, want := o.count(nil, match.Place{}).Last, (values.Texts{"a": {"2", "1"}}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -46,7 +46,7 @@ func TestOnlyKeysThatGroupTheInputAreOwnKeys(t *testing.T) {
 	for keys, want := range map[string]int{"x,y": 1, "x,y,x": 1, "x,y,z": 0, ",": 0} {
 		o := output{name: "totals", topic: true}
 		for key := range strings.SplitSeq(keys, ",") {
-			o.results = append(o.results, result{Result: match.Result{Key: key}})
+			o.results = append(o.results, result{Key: key})
 		}
 		if got := run.regrouped([]output{o}); len(got) != want {
 			t.Errorf("%s: got %v, want %d topics", keys, got, want)

@@ -153,7 +153,7 @@ func (t *trial) holdCommits(f plan.Failure) {
 	isSignal := slices.Contains([]plan.Act{"stop", plan.TxnInputStop, plan.KillNewGroup}, f.Act)
 	if isSignal && story.IsFetch(f.Step.API) && len(t.earlier.inAll) == 0 {
 		for _, api := range []string{"OffsetCommit", "ShareAcknowledge", "EndTxn"} {
-			t.earlier.inAll = append(t.earlier.inAll, tally{Step: story.Step{API: api}})
+			t.earlier.inAll = append(t.earlier.inAll, tally{API: api})
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestTheLastErrorIsNoStackFrame(t *testing.T) {
 func TestFailuresThatNeedSignalsAreNamedAsUnchecked(t *testing.T) {
 	for _, noSignals := range []bool{false, true} {
 		r := &verdict.Result{Settings: config.Settings{Inputs: []string{"orders"}, Calls: []string{"PAYMENTS_URL"}, Runs: 1000}}
-		call := plan.ServiceStep{Step: story.Step{API: story.APICall, Service: "PAYMENTS_URL", Nth: 1}}
+		call := plan.ServiceStep{API: story.APICall, Service: "PAYMENTS_URL", Nth: 1}
 		r.Learned = plan.Learned{Stays: true, NoSignals: noSignals, Steps: []story.Step{{API: "OffsetCommit", Nth: 1}},
 			ServiceSteps: []plan.ServiceStep{call}}
 		chosen, text := plan.Choose(&r.Learned, &r.Settings), strings.Join(verdict.Unchecked(r), "\n")

@@ -36,7 +36,7 @@ func TestDemoOutputFitsATerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		flags := &demoFlags{Options: demo.Options{Network: memnet.New()}}
+		flags := &demoFlags{Network: memnet.New()}
 		if err := runDemos(t.Context(), app, flags, []string{"all"}); err != nil {
 			t.Fatalf("%v\n%s", err, &out)
 		}
@@ -83,7 +83,7 @@ func (s *screen) Read(p []byte) (int, error) {
 func runInSteps(t *testing.T, app *cli.App, names ...string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		flags := &demoFlags{Options: demo.Options{Network: memnet.New()}, pace: "step"}
+		flags := &demoFlags{Network: memnet.New(), pace: "step"}
 		if err := runDemos(t.Context(), app, flags, names); err != nil {
 			t.Fatal(err)
 		}

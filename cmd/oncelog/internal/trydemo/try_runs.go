@@ -258,8 +258,7 @@ func tryPage(a *cli.App, r *verdict.Result, n int, again *verdict.Run, open bool
 		return nil // A page explains a failure, and this run has none.
 	}
 	file, err := report.WritePage(tries(), r, n, again)
-	var none *report.NoPageError
-	if errors.As(err, &none) {
+	if none, ok := errors.AsType[*report.NoPageError](err); ok {
 		fmt.Fprintf(a.Out, "This run has no page: %s\n", none.Why)
 		return nil
 	}

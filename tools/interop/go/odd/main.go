@@ -116,7 +116,7 @@ func (b batch) send(ctx context.Context, client *kgo.Client, topic string, id [1
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, 10_000
 	if b.attributes&transactional != 0 {
-		req.TransactionID = kmsg.StringPtr(topic)
+		req.TransactionID = new(topic)
 	}
 	one := kmsg.NewProduceRequestTopic()
 	part := kmsg.NewProduceRequestTopicPartition()

@@ -153,7 +153,7 @@ func (k *Kind) atServices(l *Learned, s *config.Settings, random *rand.Rand) (al
 		if step.OnlyReads() {
 			rank += 4
 		}
-		all = append(all, candidate{Failure: Failure{Act: k.act, Step: step.Step}, rank: rank, byDefault: byDefault})
+		all = append(all, candidate{Act: k.act, Step: step.Step, rank: rank, byDefault: byDefault})
 	}
 	return all
 }

@@ -42,7 +42,7 @@ func TestEachDistinctWriteGetsAnError(t *testing.T) {
 
 func TestTheErrorDisplacesNoFailureOfAShortTry(t *testing.T) {
 	without := Learned{Stays: true, Steps: []story.Step{{API: "OffsetCommit", Topic: "orders", Nth: 1}}}
-	without.ServiceSteps = []ServiceStep{{Step: story.Step{API: story.APIRequest, Service: "DB", Word: "INSERT", Nth: 1}, Main: true}}
+	without.ServiceSteps = []ServiceStep{{API: story.APIRequest, Service: "DB", Word: "INSERT", Nth: 1, Main: true}}
 	with := without
 	with.FirstWrites = []story.Step{story.WriteStep("DB", true)}
 	s := &config.Settings{Inputs: []string{"orders"}}

@@ -48,7 +48,7 @@ func TestOnlyAGapOfThisProgramStandsBelowTheVerdict(t *testing.T) {
 		"2 of 5 failures (raise --runs).":   func(r *verdict.Result) { r.Untried, r.Settings.Runs = 2, 3 },
 		"database failures (--uses).":       func(r *verdict.Result) { r.Settings.Effects = []string{"psql"} },
 		"an error from DB (no write was recognized).": func(r *verdict.Result) {
-			r.Settings.Uses, r.Learned.ServiceSteps = []string{"DB"}, []plan.ServiceStep{{Step: story.Step{Service: "DB"}}}
+			r.Settings.Uses, r.Learned.ServiceSteps = []string{"DB"}, []plan.ServiceStep{{Service: "DB"}}
 			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "database-error", Text: "an error"})
 		},
 		"a shutdown during the work (tried in part).": func(r *verdict.Result) {

@@ -124,7 +124,7 @@ func marks(r *verdict.Result, run *verdict.Run, snap *verdict.Snapshot, lines []
 				same := slices.IndexFunc(all, func(m mark) bool { return m.batch == b && m.how == how && m.Effect == f.Effect })
 				if same < 0 {
 					same = len(all)
-					all = append(all, mark{Incident: judge.Incident{Effect: f.Effect, Lost: f.Lost}, batch: b, how: how, note: note})
+					all = append(all, mark{Effect: f.Effect, Lost: f.Lost, batch: b, how: how, note: note})
 				}
 				if m := &all[same]; !slices.Contains(m.Keys, key) {
 					m.Keys = append(m.Keys, key)

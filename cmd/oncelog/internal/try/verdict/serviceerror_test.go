@@ -27,7 +27,7 @@ func TestADatabaseThatReturnedNoErrorIsAGap(t *testing.T) {
 	} {
 		r := new(Result)
 		r.Settings.Inputs, r.Settings.Uses, r.Learned.Encrypted = []string{"orders"}, []string{"DB"}, c.tls
-		r.Learned.ServiceSteps = []plan.ServiceStep{{Step: story.Step{Service: "DB"}}}
+		r.Learned.ServiceSteps = []plan.ServiceStep{{Service: "DB"}}
 		if c.outcome != "" {
 			r.Learned.FirstWrites = []story.Step{step}
 			r.Tried = []Run{{Failure: plan.Failure{Act: plan.ServiceError, Step: step}, Outcome: c.outcome}}
@@ -51,7 +51,7 @@ func TestAnErrorThatProvesNothingIsAGap(t *testing.T) {
 		run.Situations = map[string]judge.Situations{"rows": judge.ServiceError}
 		r := &Result{Tried: []Run{run}}
 		r.Settings.Inputs, r.Settings.Uses, r.Learned.FirstWrites = []string{"orders"}, []string{"DB"}, []story.Step{run.Failure.Step}
-		r.Learned.ServiceSteps = []plan.ServiceStep{{Step: story.Step{Service: "DB"}}}
+		r.Learned.ServiceSteps = []plan.ServiceStep{{Service: "DB"}}
 		r.Qualify()
 		named := slices.ContainsFunc(r.UncheckedHazards, func(h Caveat) bool { return h.ID == "database-error" })
 		if gaps := r.setupGaps(); !named || len(gaps) != 1 || !strings.Contains(gaps[0].brief, want) {
@@ -75,7 +75,7 @@ func TestOneFailedWriteDoesNotStandForTheOthers(t *testing.T) {
 		r := &Result{Tried: []Run{{Outcome: Kept}, c.second}}
 		r.Settings.Inputs, r.Settings.Uses = []string{"orders"}, []string{"DB"}
 		r.Learned.FirstWrites, r.Learned.Unrecognized = []story.Step{first, second}, c.unrecognized
-		r.Learned.ServiceSteps = []plan.ServiceStep{{Step: story.Step{Service: "DB"}}}
+		r.Learned.ServiceSteps = []plan.ServiceStep{{Service: "DB"}}
 		for i, step := range r.Learned.FirstWrites {
 			r.Tried[i].Failure = plan.Failure{Act: plan.ServiceError, Step: step}
 			r.Tried[i].Situations = map[string]judge.Situations{"rows": judge.ServiceError}

@@ -78,7 +78,7 @@ func TestRowsOutOfOrderAreAGapOfARelay(t *testing.T) {
 		want        bool
 	}{{"Produce", "", true}, {"Produce", "order-1", false}, {"OffsetCommit", "", false}} {
 		r := new(Result)
-		r.Learned.Steps, r.Learned.ServiceSteps = []story.Step{{API: c.api}}, []plan.ServiceStep{{Step: story.Step{Word: "SELECT"}}}
+		r.Learned.Steps, r.Learned.ServiceSteps = []story.Step{{API: c.api}}, []plan.ServiceStep{{Word: "SELECT"}}
 		r.Learned.NoteRelay([]story.Line{{API: story.APIRequest, Word: "SELECT", Record: c.record}})
 		if own, _ := r.UncheckedInBrief(); strings.Contains(strings.Join(own, ";"), "commit out of order") != c.want {
 			t.Errorf("%+v: the gaps are %q", c, own)

@@ -91,7 +91,7 @@ func TestPostgreSQLIsLeftAsAfterADeadlock(t *testing.T) {
 		{prepared + prepared + pgSync, "40P01, I", "INSERT 0 1, INSERT 0 1, I"},
 		{pgParse("", "BEGIN") + pgBind("") + pgExecute("") + prepared + pgSync, "BEGIN, 40P01, E", "BEGIN, INSERT 0 1, T"},
 	} {
-		step := &failer{gate: gate{send: true, respond: true}}
+		step := &failer{send: true, respond: true}
 		r, err := Open(Config{Server: address, Record: findOrder, Begin: func(Step) Exchange { return step }})
 		if err != nil {
 			t.Fatal(err)
