@@ -7,7 +7,8 @@
 # Needs python3, npm, java and mvn, and for ShellCheck either that version of it, or micromamba, or apt-get.
 set -euo pipefail
 cd "$(dirname "$0")/../examples/frameworks"
-ruff=0.17.8 mypy=2.5.0 prettier=3.10.3 eslint=10.17.0 globals=16 typescript=6.0.3 format=1.25.2 shellcheck=0.9.0 # versions
+ruff=0.17.9 mypy=2.5.0 prettier=3.10.3 eslint=10.17.0 globals=17.16.0 typescript=7.1.2 format=2.0.0 # versions
+shellcheck=0.9.0 # the version in Debian 12 and Ubuntu 24.04, which can then install it without micromamba
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog/lint
 mkdir -p "$cache"
 once() { # NAME VERSIONS COMMAND...: runs the command unless it has already installed these versions
@@ -22,7 +23,7 @@ install_js() {
     "typescript@$typescript"
 }
 install_java() { mvn -q -B dependency:copy -Dartifact="com.google.googlejavaformat:google-java-format:$format:jar:all-deps" -DoutputDirectory="$cache/java"; }
-install_shell() { # Debian 12 and Ubuntu 24.04 have this version
+install_shell() {
   rm -rf "$cache/shell"
   if [[ $(shellcheck --version 2>/dev/null) == *"version: $shellcheck"* ]]; then
     mkdir -p "$cache/shell/bin"
@@ -38,6 +39,7 @@ install_shell() { # Debian 12 and Ubuntu 24.04 have this version
     return 1
   fi
 }
+ruff() { "$cache/python/bin/ruff" "$1" --no-cache --target-version py315 "${@:2}"; }
 files() { git ls-files -- "$@"; }
 scripts() { # those named *.sh, and those with a shell in their first line
   files '*.sh'
@@ -59,41 +61,42 @@ test "${1-}" != console || exit 0
 once shell "shellcheck $shellcheck" install_shell
 (cd ../.. && scripts | xargs "$cache/shell/bin/shellcheck" --external-sources --source-path=SCRIPTDIR)
 
-once python "ruff $ruff, mypy $mypy" install_python
-"$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP --config 'src = []' . # the folder faststream is no package
-"$cache/python/bin/ruff" format --no-cache --check .
+once python "ruff $ruff, mypy $mypy, for $(python3 -V)" install_python
+older=(--config 'per-file-target-version = {"quixstreams/*" = "py314"}') # as in its .python-version
+ruff check "${older[@]}" --select E,F,I,B,UP --config 'src = []' . # the folder faststream is no package
+ruff format "${older[@]}" --check .
 files '*.py' | while read -r program; do # each is a program of its own; what its packages say of their types is not installed
   (cd "$(dirname "$program")" && "$cache/python/bin/mypy" --strict --allow-subclassing-any --allow-untyped-decorators --ignore-missing-imports \
     --no-error-summary --cache-dir="$cache/mypy" "$(basename "$program")")
 done
 (
   cd ../patterns # these programs import each other's modules
-  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP . ../../tools/patterns
-  "$cache/python/bin/ruff" format --no-cache --check . ../../tools/patterns
+  ruff check --select E,F,I,B,UP . ../../tools/patterns
+  ruff format --check . ../../tools/patterns
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../../tools/patterns
 )
 (
   cd ../projects/asyncio-warehouse
-  "$cache/python/bin/ruff" check --no-cache --line-length 120 --select E,F,I,B,UP,ASYNC .
-  "$cache/python/bin/ruff" format --no-cache --line-length 120 --check .
+  ruff check --line-length 120 --select E,F,I,B,UP,ASYNC .
+  ruff format --line-length 120 --check .
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" warehouse.py
 )
 (
   cd ../../tools/followers # in examples/frameworks, the folder aiokafka would be taken for the package
-  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP . ../waits
-  "$cache/python/bin/ruff" format --no-cache --check . ../waits
+  ruff check --select E,F,I,B,UP . ../waits
+  ruff format --check . ../waits
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../waits
 )
 (
   cd ../../tools/try/python
-  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP .
-  "$cache/python/bin/ruff" format --no-cache --check .
+  ruff check --select E,F,I,B,UP .
+  ruff format --check .
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" .
 )
 (
   cd ../../tools/interop/python
-  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP driven
-  "$cache/python/bin/ruff" format --no-cache --check driven
+  ruff check --select E,F,I,B,UP driven
+  ruff format --check driven
   "$cache/python/bin/mypy" --strict --allow-subclassing-any --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" driven
 )
 

@@ -97,7 +97,7 @@ const faultButtons = { drop: 'Lose it', 'lose-response': 'Lose its response' }
 /**
  * sendWith returns the hint for a step that sends a record with a fault and certain settings.
  * @param {Facts} f
- * @param {{ fault: keyof faultButtons, idempotent?: boolean, acks?: string }} wanted
+ * @param {{ fault: keyof typeof faultButtons, idempotent?: boolean, acks?: string }} wanted
  * @param {Maybe} verdict on the last record
  */
 function sendWith(f, { fault, idempotent, acks }, verdict) {
@@ -301,7 +301,7 @@ const deliveryVerdicts = {
 function takeRecord({ workers, available, deliveries }, expected) {
   if (workers.includes('holds')) return []
   const last = deliveries.at(-1)
-  const action = /** @type {keyof deliveryVerdicts} */ (last?.action === 'disconnect' ? 'leave' : last?.action)
+  const action = /** @type {keyof typeof deliveryVerdicts} */ (last?.action === 'disconnect' ? 'leave' : last?.action)
   const usedUp = last?.state === 'archived' && action !== 'reject' && 'That was the last delivery of the record, so the group gave it up.'
   const change = usedUp || (!expected.includes(action) && deliveryVerdicts[action])
   const nobody = last && workers.length === 0 && 'No worker is running.'
