@@ -46,14 +46,14 @@ CUSTOM_OPTIONS = [
 @dataclass
 class Message:
     full_name: str
-    nested: list["Message"] = field(default_factory=list)
+    nested: list[Message] = field(default_factory=list)
     has_enum: bool = False
 
 
 class File:
     """A random file. Its fields can have any of its types, and those of the imported file."""
 
-    def __init__(self, random: Random, package: str, proto3: bool, imported: "File | None" = None) -> None:
+    def __init__(self, random: Random, package: str, proto3: bool, imported: File | None = None) -> None:
         self.random, self.package, self.proto3 = random, package, proto3
         self.path = package.replace(".", "/") + ".proto"
         self.imports = {imported.path} if imported else set()

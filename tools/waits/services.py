@@ -69,7 +69,7 @@ class Service:
         try:
             commit = self.consumer.commit
             self.calls.submit(commit, offsets=offsets, asynchronous=False).result(STEP)
-        except (KafkaException, futures.TimeoutError):
+        except KafkaException, futures.TimeoutError:
             return False
         return True
 

@@ -60,7 +60,7 @@ class Failure(Exception):
 
 
 @contextmanager
-def started(command: list[str], log: IO[str]) -> Iterator["subprocess.Popen[str]"]:
+def started(command: list[str], log: IO[str]) -> Iterator[subprocess.Popen[str]]:
     pipe = subprocess.PIPE
     process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=log, text=True)
     try:
@@ -73,7 +73,7 @@ def started(command: list[str], log: IO[str]) -> Iterator["subprocess.Popen[str]
 class Consumers:
     """A process that runs consumers, such as Consumers.java or services.py."""
 
-    def __init__(self, process: "subprocess.Popen[str]") -> None:
+    def __init__(self, process: subprocess.Popen[str]) -> None:
         self.process = process
         self.changed = threading.Condition()
         self.records: dict[str, list[str]] = defaultdict(list)

@@ -25,7 +25,8 @@ def _local_platform() -> str:
 class BinaryHook(BuildHookInterface[Any]):
     """ONCELOG_BINARY is a built program, and ONCELOG_PLATFORM its platform tag. Without them, Go builds the program."""
 
-    _built: "tempfile.TemporaryDirectory[str] | None" = None
+    # pip runs this file before it checks the version of Python. Without quotes, a TypeError would hide its message.
+    _built: "tempfile.TemporaryDirectory[str] | None" = None  # noqa: UP037
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Add the program."""

@@ -69,7 +69,7 @@ class Record(NamedTuple):
     deliveries: int = 0
 
     @classmethod
-    def parse(cls, word: str) -> "Record":
+    def parse(cls, word: str) -> Record:
         partition, timestamp, *fields = word.split(",")
         key, value = (None if f == "-" else bytes.fromhex(f) for f in fields[:2])
         rest = map(bytes.fromhex, fields[2:])

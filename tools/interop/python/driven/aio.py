@@ -83,7 +83,7 @@ class Producer:
     def begin(self) -> None:
         wait(self.producer.begin_transaction())
 
-    def send_offsets(self, source: "Consumer", ends: dict[int, int]) -> None:
+    def send_offsets(self, source: Consumer, ends: dict[int, int]) -> None:
         offsets = {source.first._replace(partition=p): end for p, end in ends.items()}
         wait(self.producer.send_offsets_to_transaction(offsets, source.wanted.group))
 

@@ -62,7 +62,7 @@ class Producer:
             if error and self.settings.transactionalId:
                 raise error  # the other futures may not end before the abort
 
-    def send_offsets(self, source: "Consumer", ends: dict[int, int]) -> None:
+    def send_offsets(self, source: Consumer, ends: dict[int, int]) -> None:
         offsets = {
             source.first._replace(partition=p): kafka.OffsetAndMetadata(end, "", -1)
             for p, end in ends.items()

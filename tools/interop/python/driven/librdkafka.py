@@ -60,7 +60,7 @@ class Producer:
     def begin(self) -> None:
         self.producer.begin_transaction()
 
-    def send_offsets(self, source: "Consumer", ends: dict[int, int]) -> None:
+    def send_offsets(self, source: Consumer, ends: dict[int, int]) -> None:
         offsets = [
             kafka.TopicPartition(source.settings.input, *end) for end in ends.items()
         ]

@@ -196,7 +196,7 @@ def start(*flags: str) -> Iterator[Broker]:
                 process.kill()
 
 
-def _await_banner(process: "subprocess.Popen[bytes]") -> Broker:
+def _await_banner(process: subprocess.Popen[bytes]) -> Broker:
     """Wait until the broker prints its addresses, which it does when it is ready."""
     assert process.stdout
     banner = process.stdout.readline()

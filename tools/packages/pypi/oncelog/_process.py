@@ -9,11 +9,11 @@ from contextlib import contextmanager
 # Seconds that the broker may take to stop before it is killed.
 _STOP_TIME = 30
 
-_running: set["subprocess.Popen[bytes]"] = set()
+_running: set[subprocess.Popen[bytes]] = set()
 
 
 @contextmanager
-def run(command: list[str]) -> Iterator["subprocess.Popen[bytes]"]:
+def run(command: list[str]) -> Iterator[subprocess.Popen[bytes]]:
     """Run a broker until the block ends. Ctrl-C in the terminal does not reach it, because a test can handle that."""
     if sys.platform == "win32":
         group = subprocess.CREATE_NEW_PROCESS_GROUP
@@ -29,7 +29,7 @@ def run(command: list[str]) -> Iterator["subprocess.Popen[bytes]"]:
             _stop(process)
 
 
-def _stop(process: "subprocess.Popen[bytes]") -> None:
+def _stop(process: subprocess.Popen[bytes]) -> None:
     """End the broker, and kill it if it takes too long."""
     assert process.stdin
     process.stdin.close()

@@ -91,7 +91,7 @@ def pytest_runtest_setup(item: pytest.Item) -> Iterator[None]:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]:
+def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]:  # noqa: UP037 (pytest 7 lacks it)
     """Record which brokers a fixture starts."""
     before = set(_problems.running)
     yield
@@ -100,7 +100,7 @@ def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)  # the outermost wrapper sees the outcome of xfail
-def pytest_runtest_makereport(item: pytest.Item, call: "pytest.CallInfo[None]") -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any]:
     """Explain the first failure of a test, while its fixtures still run."""
     outcome = yield
     test = _tests.get(item)
@@ -114,7 +114,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: "pytest.CallInfo[None]") 
     test.reset.clear()
 
 
-def _add_sections(report: "pytest.TestReport", problems: dict[Source, str]) -> None:
+def _add_sections(report: pytest.TestReport, problems: dict[Source, str]) -> None:
     for source, text in problems.items():
         heading = "oncelog" if len(problems) == 1 else f"oncelog {source.bootstrap}"
         if add_section := getattr(report.longrepr, "addsection", None):  # directly below the error, also in JUnit XML

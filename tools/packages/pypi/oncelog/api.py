@@ -2,15 +2,15 @@
 
 import json
 import re
-import sys
 import traceback
 import warnings
 from base64 import b64decode
 from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import datetime
 from http.client import HTTPConnection
 from typing import Any
 from urllib.parse import parse_qs, urlencode, urlsplit
+lazy import asyncio  # importing it would slow down each start
 
 
 @dataclass(frozen=True)
@@ -98,10 +98,10 @@ _WAITS = {
 
 def _blocked_loop(path: str) -> str:
     """Return the first line for the timeout of a wait if this thread runs an event loop, and otherwise ""."""
-    if path not in _WAITS or "asyncio" not in sys.modules:  # importing it would slow down each start
+    if path not in _WAITS:
         return ""
     try:
-        sys.modules["asyncio"].get_running_loop()
+        asyncio.get_running_loop()
     except RuntimeError:
         return ""
     return (
@@ -137,19 +137,11 @@ def _record_of(line: dict[str, Any]) -> Record:
         line["topic"],
         line["partition"],
         line["offset"],
-        _time_of(line.get("timestamp")),
+        datetime.fromisoformat(line["timestamp"]) if line.get("timestamp") else None,
         _text_of(line, "key"),
         _text_of(line, "value"),
         headers,
     )
-
-
-def _time_of(text: str | None) -> datetime | None:
-    """Read a time such as 2026-01-02T15:04:05.1Z, whose fraction can have any number of digits."""
-    if text is None:
-        return None
-    seconds = datetime.fromisoformat(text[:19]).replace(tzinfo=timezone.utc)
-    return seconds + timedelta(seconds=float(f"0{text[19:-1]}"))
 
 
 def _text_of(line: dict[str, Any], name: str) -> bytes | None:

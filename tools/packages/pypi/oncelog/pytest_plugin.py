@@ -52,7 +52,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]:
+def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]:  # noqa: UP037 (pytest 7 lacks it)
     """Let the rules of a fixture for several tests last until that fixture ends."""
     before = _faults.active()
     yield

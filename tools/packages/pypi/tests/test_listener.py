@@ -23,7 +23,7 @@ def is_served(address, key_store=None):
             with context.wrap_socket(connection, server_hostname=host) as client:
                 client.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))  # ApiVersions
                 return bool(client.recv(4))
-        except (ssl.SSLError, ConnectionError):
+        except ssl.SSLError, ConnectionError:
             return False
 
 

@@ -1,7 +1,7 @@
 """Tests of send in the installed package."""
 
 import json
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from urllib.request import Request, urlopen
 
 import pytest
@@ -17,7 +17,7 @@ def test_sends_each_form_of_record(kafka):
 
 @pytest.mark.oncelog("--brokers", "3", "--user", "anna:secret", "--topic", "orders:3")
 def test_sends_to_a_cluster_with_logins(kafka):
-    earlier = datetime.now(timezone.utc).replace(microsecond=0) - timedelta(hours=1)
+    earlier = datetime.now(UTC).replace(microsecond=0) - timedelta(hours=1)
     kafka.send("orders", "a", key="k", headers={"z": "1", "a": None}, partition=2, timestamp=earlier)
     assert kafka.records("orders") == [oncelog.Record("orders", 2, 0, earlier, b"k", b"a", [("z", b"1"), ("a", None)])]
 
