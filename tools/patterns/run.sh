@@ -8,11 +8,12 @@ cd "$(dirname "$0")"
 oncelog=${ONCELOG:-$PWD/../../bin/oncelog}
 requirements=../../examples/patterns/requirements.txt
 venv=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog/patterns
-if ! cmp -s $requirements "$venv/requirements.txt"; then
+stamp=$(python3 -V && cat $requirements)
+if [ "$(cat "$venv/installed" 2>/dev/null)" != "$stamp" ]; then
   echo "patterns: fetching $(xargs <$requirements)"
   python3 -m venv --clear "$venv"
   "$venv/bin/pip" install -q --disable-pip-version-check -r $requirements
-  cp $requirements "$venv"
+  echo "$stamp" >"$venv/installed"
 fi
 export PATH=$venv/bin:$PATH PYTHONDONTWRITEBYTECODE=1
 if [ "${1:-}" = test ]; then

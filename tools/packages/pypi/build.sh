@@ -5,7 +5,10 @@ set -euo pipefail
 cd "$(dirname "$0")"
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 tools=$CACHE/python
-test -e "$tools" || python3 -m venv "$tools"
+if [ "$(cat "$tools/version" 2>/dev/null)" != "$(python3 -V)" ]; then
+  python3 -m venv --clear "$tools"
+  python3 -V >"$tools/version"
+fi
 "$tools/bin/pip" install --constraint requirements.txt hatchling
 
 mkdir "$scratch/pypi"
