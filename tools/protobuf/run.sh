@@ -3,7 +3,7 @@
 # Needs go and python3. compare.py has the method.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-packages="protobuf==7.37.1 grpcio-tools==1.86.0" # the second one has protoc
+packages="protobuf==7.37.1 grpcio-tools==1.86.1" # the second one has protoc
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog/protobuf
 stamp="$(python3 -V) $packages"
 if [ "$(cat "$cache/installed" 2>/dev/null)" != "$stamp" ]; then
