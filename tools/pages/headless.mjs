@@ -10,12 +10,6 @@ const fields = new Map() // by id
 const body = { classList: { toggle() {} }, dataset: {} }
 const nothing = () => {}
 
-Map.groupBy ??= (items, keyOf) => { // Node.js 20 lacks it
-  const groups = new Map()
-  for (const item of items) groups.set(keyOf(item), [...groups.get(keyOf(item)) ?? [], item])
-  return groups
-}
-
 // Node's own fetch would take most of the CPU time of a run.
 const fetch = (path, { method, headers, body }) => new Promise((resolve, reject) => {
   request(new URL(path, address), { method, headers }, async response => {

@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../fetch.sh
-axe=4.14.1 # axe-core's version
+axe=4.14.2 # axe-core's version
 
 fail() {
   echo "pages: no page was opened: $*" >&2

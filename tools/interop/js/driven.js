@@ -116,7 +116,7 @@ const commands = {
  */
 async function drive(adapter) {
   library = adapter
-  require('node:module').flushCompileCache?.() // otherwise only an exit writes it, and the harness kills its programs
+  require('node:module').flushCompileCache() // otherwise only an exit writes it, and the harness kills its programs
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const [command, ...args] = line.split(' ')
     try {
