@@ -29,7 +29,7 @@ export function lineOf(topic: string, record: string | Uint8Array | NewRecord): 
   const unknown = Object.keys(others)
   if (unknown.length > 0) throw new TypeError(`a record has no field ${unknown[0]}: to send an object as JSON, write { value: object }`)
   if (value === undefined && valueJSON === undefined) throw new TypeError('a record needs a value, which is null for a tombstone')
-  if (Symbol.iterator in Object(headers)) throw new TypeError("headers must be an object, such as { trace: ['1', '2'] }")
+  if (Symbol.iterator in (Object(headers) as object)) throw new TypeError("headers must be an object, such as { trace: ['1', '2'] }")
   for (const [name, content] of Object.entries({ key, value, keyJSON, valueJSON, partition, timestamp })) {
     if (isLostInJSON(content)) throw new TypeError(`the ${name} of a record cannot be ${inspect(content)}`)
   }

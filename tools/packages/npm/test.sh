@@ -94,7 +94,7 @@ node --test node.mjs
 echo "require('oncelog').start().then(kafka => kafka.fault('drop topic=odrers'))" >plain.js
 fails 'never happened' node plain.js
 if test -n "${ALL-}"; then
-  npm install --silent --save-dev vitest@4 jest@30 mocha@11 # Vitest 5 needs Node 22
+  npm install --silent --save-dev vitest@5 jest@30 mocha@12
   echo "require('./faults')({ describe, it, beforeEach, before, after })" >mocha.js
   fails '1 failing' npx mocha mocha.js # Mocha stops at a hook that fails
   grep -q '"after each" hook.*fails with a misspelled topic' "$scratch/failed.log"
