@@ -91,6 +91,8 @@ export interface Broker {
   reset(from?: { fixture?: string | URL }): Promise<void>
   /** Stops the broker, and fails if one of its faults has not happened. The broker also stops when this process exits. */
   stop(): Promise<void>
+  /** Calls `stop` at the end of a block with `await using kafka = await oncelog.start()`. */
+  [Symbol.asyncDispose](): Promise<void>
 }
 
 /** What the broker prints when it is ready. */
@@ -152,7 +154,8 @@ export async function start(...flags: string[]): Promise<Broker> {
         if (cleanUpTimeout(console) > 0) broker.kill('SIGKILL')
         await ended
       }
-    }
+    },
+    [Symbol.asyncDispose]: (): Promise<void> => own.stop()
   }
   // It is not enumerable, so that a broker without a registry can be copied and printed.
   const kafka = Object.defineProperty(checked({ ...own, ...requestsTo(console, reads, problems) }), 'schemaRegistry', {

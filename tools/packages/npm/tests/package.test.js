@@ -27,6 +27,22 @@ test('stop fails if a fault has not happened, and ends the broker', async () => 
   assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })
 })
 
+test('await using stops the broker at the end of its block, and fails if a fault has not happened', async () => {
+  let pid
+  await assert.rejects(async () => {
+    await using kafka = await oncelog.start()
+    pid = kafka.pid
+    await kafka.fault('drop topic=odrers')
+  }, /never happened/)
+  assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
+})
+
+test('await using accepts a broker that has already stopped', async () => {
+  await using kafka = await oncelog.start()
+  await kafka.stop()
+  assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })
+})
+
 test('a variable of the project is skipped', async t => {
   process.env.KAFKA_COMPRESSION_TYPE = 'none'
   t.after(() => { delete process.env.KAFKA_COMPRESSION_TYPE })
