@@ -108,7 +108,7 @@ func (r *runner) install(ctx context.Context) ([]driver.Client, error) {
 	}
 	clients = slices.DeleteFunc(clients, func(c driver.Client) bool { return r.scenariosOf(c) == nil })
 	if len(clients) == 0 {
-		return nil, fmt.Errorf("no cell matches %q; a name looks like sarama-1.62.0/group", *only)
+		return nil, fmt.Errorf("no cell matches %q; a name looks like sarama-1.63.0/group", *only)
 	}
 	missing, err := driver.Install(ctx, clients)
 	return slices.DeleteFunc(clients, func(c driver.Client) bool { return slices.Contains(missing, c.Name) }), err

@@ -63,7 +63,7 @@ func run() error {
 	cells := slices.DeleteFunc(cellsOf(clients), func(c *cell) bool { return !selected.MatchString(c.name()) })
 	supported := slices.DeleteFunc(slices.Clone(cells), func(c *cell) bool { return c.unsupported() != "" })
 	if len(supported) == 0 {
-		return fmt.Errorf("no supported cell matches %q; a name looks like go/sarama-1.62.0/classic/rebalance", *only)
+		return fmt.Errorf("no supported cell matches %q; a name looks like go/sarama-1.63.0/classic/rebalance", *only)
 	}
 	var needed []driver.Client
 	for _, c := range supported {
