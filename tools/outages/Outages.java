@@ -36,9 +36,8 @@ public final class Outages {
   public static void main(String[] args) throws Exception {
     Runtime.getRuntime()
         .addShutdownHook(
-            new Thread(
-                () ->
-                    ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly)));
+            new Thread(() ->
+                ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly)));
     var runs = new ArrayList<Callable<Boolean>>();
     for (String name : List.of(args).subList(5, args.length)) {
       String[] counts = name.split("/");

@@ -22,10 +22,9 @@ public class Billing {
   public static void main(String[] args) {
     ActorSystem system = ActorSystem.create("billing");
     Consumer.committableSource(consumerSettings(system), Subscriptions.topics("orders"))
-        .map(
-            order ->
-                ProducerMessage.<String, String, Committable>single(
-                    receipt(order.record()), order.committableOffset()))
+        .map(order ->
+            ProducerMessage.<String, String, Committable>single(
+                receipt(order.record()), order.committableOffset()))
         .runWith(
             Producer.committableSink(producerSettings(system), CommitterSettings.create(system)),
             system);

@@ -12,9 +12,8 @@ public class SafeBilling {
   public static void main(String[] args) {
     ActorSystem system = ActorSystem.create("billing");
     Transactional.source(Billing.consumerSettings(system), Subscriptions.topics("orders"))
-        .map(
-            order ->
-                ProducerMessage.single(Billing.receipt(order.record()), order.partitionOffset()))
+        .map(order ->
+            ProducerMessage.single(Billing.receipt(order.record()), order.partitionOffset()))
         .runWith(
             Transactional.sink(
                 // The orders of a program that was killed are free when its transaction times out.
