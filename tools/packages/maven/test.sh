@@ -1,13 +1,15 @@
 #!/bin/bash
 # Called by ../test.sh: installs the artifacts from dist/packages/maven, and runs the projects in tests/ with them, outside the checkout.
-# With ALL=1, it also runs Quarkus, and @EmbeddedKafka on the oldest and the newest Spring.
+# With ALL=1, it also runs Quarkus, the oldest JUnit, and @EmbeddedKafka on the oldest and the newest Spring.
 set -euo pipefail
 : "${scratch:?}" "${examples:?}" # ../test.sh sets them
 cd "$(dirname "$0")"
 . ./common.sh
 
-# Versions of Spring Boot. The usual one has spring-kafka 3.3, which has brokers both with ZooKeeper and with KRaft.
-oldest=3.0.0 usual=3.5.16 newest=4.2.1
+# Versions of Spring Boot. Those before the oldest cannot read classes of Java 25. The usual one is the last with spring-kafka 3.3, which has
+# brokers both with ZooKeeper and with KRaft.
+oldest=3.4.4 usual=3.5.16 newest=4.2.1
+oldest_junit=5.9.1 # the jars are compiled against it
 
 install() {
   local artifact files
@@ -106,6 +108,7 @@ fi
 run boot
 run embedded -Dboot.version=$usual
 if test -n "${ALL-}"; then
+  run plain -Djunit.version=$oldest_junit
   run embedded -Dboot.version=$oldest
   run embedded -Dboot.version=$newest
   run quarkus

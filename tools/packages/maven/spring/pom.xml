@@ -22,7 +22,7 @@
     <url>https://github.com/oncelog/oncelog</url>
   </scm>
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
   <dependencies>
@@ -31,11 +31,12 @@
       <artifactId>oncelog-junit</artifactId>
       <version>0-SNAPSHOT</version>
     </dependency>
-    <!-- These are the oldest supported versions. Users have their own, through spring-kafka-test. -->
+    <!-- These are the oldest supported versions. Users have their own, through spring-kafka-test.
+         Spring and spring-kafka are those of Spring Boot 3.4.4, the oldest that reads classes of Java 25. -->
     <dependency>
       <groupId>org.springframework.kafka</groupId>
       <artifactId>spring-kafka-test</artifactId>
-      <version>3.0.0</version>
+      <version>3.3.4</version>
       <scope>provided</scope>
       <exclusions>
         <exclusion>
@@ -59,13 +60,13 @@
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-test</artifactId>
-      <version>6.0.0</version>
+      <version>6.2.5</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-context</artifactId>
-      <version>6.0.0</version>
+      <version>6.2.5</version>
       <scope>provided</scope>
     </dependency>
     <!-- Spring's annotations refer to it. -->
@@ -79,8 +80,26 @@
   <build>
     <plugins>
       <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.8.0</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireMavenVersion>
+                  <version>3.10</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <showWarnings>true</showWarnings>
           <failOnWarning>true</failOnWarning>
@@ -92,7 +111,7 @@
       <!-- Maven Central asks for the sources and the documentation. -->
       <plugin>
         <artifactId>maven-source-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
         <executions>
           <execution>
             <goals>
@@ -103,7 +122,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-javadoc-plugin</artifactId>
-        <version>3.11.2</version>
+        <version>3.12.0</version>
         <executions>
           <execution>
             <goals>

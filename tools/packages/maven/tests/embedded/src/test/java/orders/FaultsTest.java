@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.github.oncelog.Broker;
 import io.github.oncelog.Oncelog;
 import io.github.oncelog.StoredRecord;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.apache.kafka.clients.admin.ListTopicsOptions;
 import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.errors.TimeoutException;
@@ -20,6 +22,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import org.springframework.kafka.test.context.EmbeddedKafka;
 import org.springframework.test.annotation.DirtiesContext;
+import org.springframework.test.context.NestedTestConfiguration;
 import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
 
 /** Checks which broker {@code @Oncelog} stands for in a class with {@code @EmbeddedKafka}. */
@@ -42,6 +45,7 @@ class FaultsTest {
     @Test
     void findsTheBrokerOfAnEnclosingClass() {
         assertThat(Run.of(OnlyNested.class)).isEqualTo(new Run(1, List.of()));
+        assertThat(Run.of(NestedWithOwnContext.class)).isEqualTo(new Run(1, List.of()));
     }
 
     @Test
@@ -62,6 +66,26 @@ class FaultsTest {
             kafka.clear();
             assertThat(kafka.records("orders")).isEmpty();
             assertThat(Brokers.describe(broker, "orders").partitions()).hasSize(3);
+        }
+    }
+
+    @Test
+    void endsItsHttpClientWithTheBroker() {
+        assertThat(Run.of(Destroys.class)).isEqualTo(new Run(1, List.of()));
+    }
+
+    @EmbeddedKafka
+    static class Destroys {
+        @Test
+        void passes(@Oncelog Broker kafka, EmbeddedKafkaBroker broker) throws Exception {
+            Set<Thread> before = Thread.getAllStackTraces().keySet();
+            kafka.send("orders", "a");
+            List<Thread> selectors = Thread.getAllStackTraces().keySet().stream()
+                    .filter(thread -> !before.contains(thread) && thread.getName().matches("HttpClient-.*-SelectorManager"))
+                    .toList();
+            assertThat(selectors).hasSize(1);
+            broker.destroy();
+            assertThat(selectors.getFirst().join(Duration.ofSeconds(30))).isTrue();
         }
     }
 
@@ -161,6 +185,20 @@ class FaultsTest {
             @Test
             void injectsAFault(@Oncelog Broker kafka) throws Exception {
                 assertControls(kafka, System.getProperty("spring.embedded.kafka.brokers"));
+            }
+        }
+    }
+
+    @SpringJUnitConfig(Empty.class)
+    @EmbeddedKafka(topics = "refunds")
+    static class NestedWithOwnContext {
+        @Nested
+        @NestedTestConfiguration(NestedTestConfiguration.EnclosingConfiguration.OVERRIDE)
+        @SpringJUnitConfig(Empty.class)
+        class Inner {
+            @Test
+            void findsTheTopic(@Oncelog Broker kafka) throws Exception {
+                assertThat(kafka.records("refunds")).isEmpty();
             }
         }
     }

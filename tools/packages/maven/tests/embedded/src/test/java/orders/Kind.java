@@ -9,11 +9,10 @@ import org.springframework.util.ClassUtils;
 record Kind(Class<?> type) {
     /** Returns the classes of this version of Spring. */
     static List<Kind> all() {
-        return Stream.of("EmbeddedKafkaBroker", "EmbeddedKafkaZKBroker", "EmbeddedKafkaKraftBroker")
+        return Stream.of("EmbeddedKafkaZKBroker", "EmbeddedKafkaKraftBroker")
                 .map(name -> "org.springframework.kafka.test." + name)
                 .filter(name -> ClassUtils.isPresent(name, null))
                 .map(name -> new Kind(ClassUtils.resolveClassName(name, null)))
-                .filter(kind -> !kind.type.isInterface())
                 .toList();
     }
 

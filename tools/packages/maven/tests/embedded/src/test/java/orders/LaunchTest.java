@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.kafka.test.context.EmbeddedKafka;
 
 /** Checks the ways to start tests: each runs them on oncelog, or fails and names the reason. */
@@ -60,15 +62,16 @@ class LaunchTest {
         assertThat(java(1, Launches.TooLate.class.getName())).contains("was loaded before oncelog could replace it");
     }
 
-    @Test
-    void anUnknownVersionIsAnError() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"3.0.17", "5.0.0"})
+    void anUnsupportedVersionIsAnError(String version) throws Exception {
         Path original = Path.of(EmbeddedKafka.class.getProtectionDomain().getCodeSource().getLocation().toURI());
-        Path future = Files.copy(original, directory.resolve("future.jar"));
-        try (FileSystem jar = FileSystems.newFileSystem(future)) {
-            Files.writeString(jar.getPath("META-INF/MANIFEST.MF"), "Manifest-Version: 1.0\nImplementation-Version: 5.0.0\n");
+        Path other = Files.copy(original, directory.resolve("other.jar"));
+        try (FileSystem jar = FileSystems.newFileSystem(other)) {
+            Files.writeString(jar.getPath("META-INF/MANIFEST.MF"), "Manifest-Version: 1.0\nImplementation-Version: " + version + "\n");
         }
-        classPath = future + File.pathSeparator + classPath;
-        assertThat(java(1, PLATFORM, Launches.Global.class.getName())).contains("spring-kafka-test 5.0.0 is not supported");
+        classPath = other + File.pathSeparator + classPath;
+        assertThat(java(1, PLATFORM, Launches.Global.class.getName())).contains("spring-kafka-test " + version + " is not supported");
     }
 
     /** Runs a JVM with the options of this one, asserts its exit status, and returns its output. */

@@ -75,6 +75,14 @@ final class Api {
         return body(send(request("/api/problems?format=text" + parameters).timeout(PROBLEMS_TIMEOUT).GET()));
     }
 
+    /** Releases the threads and connections of the client. A later request creates another client. */
+    synchronized void close() {
+        if (client != null) {
+            client.close();
+            client = null;
+        }
+    }
+
     /** Returns a path with a query of names and values. */
     private static String target(String path, String... query) {
         StringBuilder target = new StringBuilder(path);

@@ -55,6 +55,9 @@ public final class Broker {
         this.process = process;
         api = process.banner("console").map(URI::create).map(Api::new).orElse(null);
         process.beforeStop(() -> stopped = true);
+        if (api != null) {
+            process.afterExit(api::close);
+        }
     }
 
     private static BrokerProcess start(List<String> flags) {

@@ -40,7 +40,7 @@ final class FaultScope {
         }
         List<FaultScope> own = open.stream().filter(scope -> scope.thread == Thread.currentThread()).toList();
         if (!own.isEmpty()) {
-            return own.get(own.size() - 1);
+            return own.getLast();
         }
         List<FaultScope> innermost = open.stream().filter(scope -> open.stream().noneMatch(scope::contains)).toList();
         if (innermost.isEmpty()) {
@@ -49,7 +49,7 @@ final class FaultScope {
         if (innermost.size() > 1) {
             throw new IllegalStateException("several tests are running; call this method in the thread of the test that the rule belongs to");
         }
-        return innermost.get(0);
+        return innermost.getFirst();
     }
 
     /** Adds a read to the current scope. It returns false if that has the topic already, or if there is no such scope. */

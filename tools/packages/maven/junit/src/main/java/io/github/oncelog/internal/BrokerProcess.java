@@ -93,6 +93,15 @@ public final class BrokerProcess {
     }
 
     /**
+     * Registers an action for the end of the broker's process.
+     *
+     * @param action runs in another thread, also after a crash
+     */
+    public void afterExit(Runnable action) {
+        process.onExit().thenRunAsync(action);
+    }
+
+    /**
      * Ends the broker, and waits until it has released its ports and deleted its data.
      *
      * @throws IOException if the broker has failed, or had to be killed

@@ -5,17 +5,13 @@ import java.io.InputStream;
 import java.lang.invoke.MethodHandles;
 import java.util.List;
 import org.springframework.asm.ClassReader;
-import org.springframework.asm.Opcodes;
 import org.springframework.core.SpringProperties;
 
 /** Makes the embedded brokers of spring-kafka-test start oncelog in place of Apache Kafka. */
 public final class EmbeddedOncelog {
     private static final String ENABLED = "oncelog.spring.enabled";
     private static final String PACKAGE = "org.springframework.kafka.test.";
-
-    /** A class in spring-kafka 3.0, and since 3.1 the interface of the two others. */
-    private static final String BROKER = PACKAGE + "EmbeddedKafkaBroker";
-
+    private static final String INTERFACE = PACKAGE + "EmbeddedKafkaBroker";
     private static final List<String> IMPLEMENTATIONS = List.of(PACKAGE + "EmbeddedKafkaKraftBroker", PACKAGE + "EmbeddedKafkaZKBroker");
     private static final ClassLoader LOADER = EmbeddedOncelog.class.getClassLoader();
 
@@ -37,9 +33,8 @@ public final class EmbeddedOncelog {
             return;
         }
         try {
-            ClassReader broker = read(BROKER);
-            if (broker != null) { // Without spring-kafka-test, no embedded broker can start.
-                replaceBrokers((broker.getAccess() & Opcodes.ACC_INTERFACE) != 0);
+            if (read(INTERFACE) != null) { // Without spring-kafka-test, no embedded broker can start.
+                replaceBrokers();
             }
         } catch (IOException | ReflectiveOperationException e) {
             throw refusal("cannot replace the broker of spring-kafka-test: " + e, e);
@@ -85,12 +80,12 @@ public final class EmbeddedOncelog {
         throw new IllegalStateException(ENABLED + " must be true or false, not \"" + value + "\"");
     }
 
-    private static void replaceBrokers(boolean hasInterface) throws IOException, ReflectiveOperationException {
+    private static void replaceBrokers() throws IOException, ReflectiveOperationException {
         // Defining a class requires another one of its package. Loading this one does not load a broker.
-        Class<?> neighbor = Class.forName(hasInterface ? BROKER : BROKER + "$EmbeddedZookeeper", false, LOADER);
+        Class<?> neighbor = Class.forName(INTERFACE, false, LOADER);
         String version = neighbor.getPackage().getImplementationVersion();
-        if (version != null && !version.matches("[34]\\..*")) {
-            throw refusal("spring-kafka-test " + version + " is not supported; use 3.x or 4.x", null);
+        if (version != null && !version.matches("(3\\.[1-9]|4)\\..*")) { // 3.0 has other classes, and would start Kafka.
+            throw refusal("spring-kafka-test " + version + " is not supported; use 3.3 or 4.x", null);
         }
         ClassReader factory = read(PACKAGE + "EmbeddedKafkaBrokerFactory");
         if (factory != null) {
@@ -101,7 +96,7 @@ public final class EmbeddedOncelog {
             }
         }
         MethodHandles.Lookup lookup = MethodHandles.privateLookupIn(neighbor, MethodHandles.lookup());
-        for (String name : hasInterface ? IMPLEMENTATIONS : List.of(BROKER)) {
+        for (String name : IMPLEMENTATIONS) {
             ClassReader original = read(name);
             if (original != null) {
                 define(lookup, name, BrokerRewriter.rewrite(original));

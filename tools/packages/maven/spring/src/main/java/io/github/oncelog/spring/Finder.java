@@ -36,7 +36,7 @@ public final class Finder implements EmbeddedFinder {
         List<ExtensionContext> classes = Stream.iterate(context, Objects::nonNull, inner -> inner.getParent().orElse(null))
                 .filter(level -> level.getElement().orElse(null) instanceof Class)
                 .toList();
-        // In spring-kafka 3.0, the application context of a nested class has no broker, but that of the enclosing class has.
+        // A nested class that overrides Spring's configuration has no broker in its application context, but its enclosing class has.
         for (int i = 0; classes.stream().skip(i).anyMatch(Finder::hasSpringExtension); i++) {
             var application = SpringExtension.getApplicationContext(classes.get(i));
             if (application.containsBean(BEAN)) {

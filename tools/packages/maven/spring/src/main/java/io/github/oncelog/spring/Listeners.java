@@ -63,7 +63,7 @@ final class Listeners {
         if (ports.size() != 1) {
             throw refusal(settings, setting, "it must have exactly one listener for clients");
         }
-        return OptionalInt.of(ports.get(0));
+        return OptionalInt.of(ports.getFirst());
     }
 
     private static List<String> protocols(Map<String, String> settings) {
