@@ -4,12 +4,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import javax.security.auth.Subject;
+import javax.security.auth.callback.Callback;
+import javax.security.auth.callback.NameCallback;
+import javax.security.auth.callback.PasswordCallback;
+import javax.security.auth.callback.UnsupportedCallbackException;
+import javax.security.auth.login.AppConfigurationEntry;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.security.auth.AuthenticateCallbackHandler;
+import org.apache.kafka.common.security.oauthbearer.OAuthBearerToken;
+import org.apache.kafka.common.security.oauthbearer.OAuthBearerTokenCallback;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -61,8 +70,30 @@ final class Cells {
         };
         String options = mechanism.equals("OAUTHBEARER") ? "unsecuredLoginStringClaim_sub=\"" + user + "\""
             : "username=\"" + user + "\" password=\"" + System.getenv("LOGIN_PASSWORD") + "\"";
-        return Map.of("security.protocol", "SASL_SSL", "ssl.truststore.type", "PEM", "ssl.truststore.location", System.getenv("LOGIN_CA"),
-            "sasl.mechanism", mechanism, "sasl.jaas.config", "org.apache.kafka.common.security." + module + " required " + options + ";");
+        Map<String, Object> login = new HashMap<>(Map.of(
+            "security.protocol", "SASL_SSL", "ssl.truststore.type", "PEM", "ssl.truststore.location", System.getenv("LOGIN_CA"),
+            "sasl.mechanism", mechanism, "sasl.jaas.config", "org.apache.kafka.common.security." + module + " required " + options + ";"));
+        if (System.getProperty("kafka.version", "").startsWith("2.")) login.put("sasl.client.callback.handler.class", Credentials.class);
+        return login;
+    }
+
+    /** Replaces the callback handlers of Kafka 2. They call Subject.getSubject, which throws an exception on Java 25. */
+    public static final class Credentials implements AuthenticateCallbackHandler {
+        @Override public void configure(Map<String, ?> settings, String mechanism, List<AppConfigurationEntry> entries) {}
+
+        @Override public void close() {}
+
+        @Override public void handle(Callback[] callbacks) throws UnsupportedCallbackException {
+            for (Callback callback : callbacks) {
+                switch (callback) {
+                    case NameCallback name -> name.setName(System.getenv("LOGIN_USER"));
+                    case PasswordCallback password -> password.setPassword(System.getenv("LOGIN_PASSWORD").toCharArray());
+                    case OAuthBearerTokenCallback token ->
+                        token.token(Subject.current().getPrivateCredentials(OAuthBearerToken.class).iterator().next());
+                    default -> throw new UnsupportedCallbackException(callback);
+                }
+            }
+        }
     }
 
     Map<String, Object> config(Object... pairs) {
