@@ -10,6 +10,10 @@
   <artifactId>spring-cloud-stream</artifactId>
   <version>1</version>
 
+  <properties>
+    <java.version>25</java.version>
+  </properties>
+
   <dependencyManagement>
     <dependencies>
       <dependency>
