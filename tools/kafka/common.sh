@@ -1,25 +1,29 @@
 # Sourced by the scripts here: Apache Kafka from Maven Central, resolved once into a cache folder. Needs java and mvn.
 # Environment: KAFKA_VERSION (4.3.1; 3.7.2, 3.9.2 and 4.4.0 work too), KAFKA_HEAP_OPTS, KAFKA_NUM_PARTITIONS, KAFKA_AUTO_CREATE,
 # KAFKA_FEATURES ('transaction.version=1': finalized at format), KAFKA_EXTRA ('a=b\nc=d': further server.properties lines).
+# The older versions are references: the recordings and the results say how each of them behaves.
 # shellcheck shell=bash
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 KAFKA_VERSION=${KAFKA_VERSION:-4.3.1}
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog
 BASE=$CACHE/kafka-$KAFKA_VERSION
 resolve() {
-  [ -s "$BASE/classpath.txt" ] && return
-  mkdir -p "$BASE"
-  case $KAFKA_VERSION in
+  local pom
+  case $KAFKA_VERSION in # Kafka brings slf4j-api 1.7, and the bindings must match it.
     3.*) LOGDEPS='<dependency><groupId>org.slf4j</groupId><artifactId>slf4j-reload4j</artifactId><version>1.7.36</version></dependency>' ;;
-    *)   LOGDEPS='<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>2.25.3</version></dependency>
-<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-core</artifactId><version>2.25.3</version></dependency>
-<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-1.2-api</artifactId><version>2.25.3</version></dependency>' ;;
+    *)   LOGDEPS='<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>2.26.1</version></dependency>
+<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-core</artifactId><version>2.26.1</version></dependency>
+<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-1.2-api</artifactId><version>2.26.1</version></dependency>' ;;
   esac
-  { echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion><groupId>x</groupId><artifactId>x</artifactId><version>1</version><packaging>pom</packaging><dependencies>'
+  pom=$(echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion><groupId>x</groupId><artifactId>x</artifactId><version>1</version><packaging>pom</packaging><dependencies>'
     for a in kafka_2.13 kafka-tools kafka-clients kafka-storage kafka-group-coordinator kafka-transaction-coordinator kafka-shell; do
       [[ $KAFKA_VERSION/$a != 3.7.*/kafka-transaction-coordinator ]] || continue # 3.8 added it
       echo "<dependency><groupId>org.apache.kafka</groupId><artifactId>$a</artifactId><version>$KAFKA_VERSION</version></dependency>"; done
-    echo "$LOGDEPS</dependencies></project>"; } > "$BASE/pom.xml"
+    echo "$LOGDEPS</dependencies></project>")
+  [ -s "$BASE/classpath.txt" ] && [ "$(cat "$BASE/pom.xml")" = "$pom" ] && return
+  mkdir -p "$BASE"
+  rm -f "$BASE/classpath.txt"
+  echo "$pom" > "$BASE/pom.xml"
   (cd "$BASE" && mvn -q -B dependency:build-classpath -Dmdep.outputFile=classpath.tmp >mvn.log 2>&1) || { tail -5 "$BASE/mvn.log" >&2; exit 1; }
   mv "$BASE/classpath.tmp" "$BASE/classpath.txt"
 }

@@ -11,7 +11,7 @@ export KAFKA_VERSION=4.4.0 JAVA_TOOL_OPTIONS="-XX:TieredStopAtLevel=1 -XX:+UseSe
 read -ra clusters <<<"${ONLY:-1/1 2/1 2/2 3/1 3/2 3/3}"
 scratch=$(mktemp -d)
 echo "the logs are in $scratch"
-javac -proc:none -cp "$CP" -d "$scratch/classes" "$here"/*.java
+javac --release 25 -proc:none -cp "$CP" -d "$scratch/classes" "$here"/*.java
 timeout --foreground 1h java -Xmx768m "$LOGCFG" -cp "$scratch/classes:$CP" Outages \
   "$here/node.sh" "$program" "$scratch" "${PORT:-30500}" "${JOBS:-3}" "${clusters[@]}" 2>"$scratch/clients.log"
 cat "$scratch"/*/results.tsv >"$results"

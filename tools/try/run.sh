@@ -10,7 +10,7 @@ done
 export CACHE=$JVM_CACHE
 ../interop/install go python js
 ln -sf "$(../interop/install-version go franz-go 1.20.6 deadlines)" "$CACHE/bin/deadlines-1.20.6"
-jvm_build jvm 4.3.1
+jvm_build jvm 4.4.0
 export CLASSPATH=$CP NODE_PATH=$CACHE/js/node_modules PATH=$CACHE/python/bin:$CACHE/bin:$PATH
 export JDK_JAVA_OPTIONS="${JVM_OPTS[*]} -XX:TieredStopAtLevel=1" # its programs are short
 go test -count=1 -timeout 3h -v . -clients "$@"

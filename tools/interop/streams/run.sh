@@ -8,7 +8,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/../jvm.sh"; . "$here/../../broker.sh"
 scratch=$(mktemp -d)
 trap 'stop_broker; rm -rf "$scratch"' EXIT
-jvm_build "$here" 4.3.1
+jvm_build "$here" 4.4.0
 start_broker
 log=${LOG:-$scratch/streams.log} # Streams warns at length of the state that a killed process leaves
 timeout -k 5 "${LIMIT:-180}" java "${JVM_OPTS[@]}" -cp "$CP" WordCount drive "$B" "streams-$RANDOM$RANDOM" 2>"$log" ||
