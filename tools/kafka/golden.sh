@@ -38,6 +38,7 @@ esac
 run=0; timeout 600 java -Xmx256m -XX:+UseSerialGC "$LOGCFG" -cp "$CP" "$scratch/Tools.java" "127.0.0.1:$PORT" "$logs" "$scratch/files" "$steps" "$scratch/raw.txt" || run=$?
 test -z "$RAW" || cp "$scratch/raw.txt" "$RAW"
 test "$run" = 0 || { echo "the steps stopped with $run; the broker said:"; tail -20 "$scratch/broker.log" "$scratch/kafka/out.log" 2>/dev/null; exit 1; }
+sed -i.old -E '/^[12] [[:space:]]+at (java\.base\/|Tools\.lambda)/d' "$scratch/raw.txt" # these frames of a stack trace differ between JDKs
 replace=(-replace "$scratch/files=<dir>" -replace "$logs=<log.dirs>" -replace "127.0.0.1:$PORT=<broker>")
 cd "$root/tools"
 if [ "$mode" = record ]; then
