@@ -26,7 +26,6 @@ var rules = []rule{
 	{pattern: regexp.MustCompile(`adminclient-\d+`), with: "adminclient-<n>"},
 	{pattern: regexp.MustCompile(`(FinalizedVersionLevel: .* Epoch: )\d+`), with: "${1}<n>"},
 	{pattern: regexp.MustCompile(`(HighWatermark: +)\d+`), with: "${1}<n>"},
-	{pattern: regexp.MustCompile(`\(Tools\.java:\d+\)`), with: "(Tools.java:<n>)"}, // the line moves when that file is edited
 	{pattern: regexp.MustCompile(`tries=\d+`), with: "tries=<n>"},
 	{pattern: regexp.MustCompile(`after \d+ attempt`), with: "after <n> attempt"},
 	// Whether a call of Kafka's Admin client reached its deadline between two attempts or during one.
