@@ -51,11 +51,20 @@ class Producer:
             )
             time.sleep(pause)
         if not self.settings.failFast:
-            self.producer.flush()
+            self.flush()
             return
         while len(self.producer) > 0 and not failed:
             self.producer.poll(0.1)
         returned = True
+
+    def flush(self) -> None:
+        try:
+            self.producer.flush()
+        except SystemError as error:
+            # After a fatal error, callbacks run while its exception is still set.
+            if not isinstance(error.__cause__, ERRORS):
+                raise
+            raise error.__cause__ from None
 
     def begin(self) -> None:
         self.producer.begin_transaction()
