@@ -103,7 +103,7 @@ func TestWrongEventsAreNamedByTheirLines(t *testing.T) {
 		`{"kind":"Ack","process":"a","topic":"t","value":"x"}`:           `line 3: kind "Ack" is not known`,
 		`{"process":"a","topic":"t","value":"x"}`:                        `line 3: the event has no kind`,
 		`{"kind":"ack","process":"a","topic":"t","ofset":1,"value":"x"}`: `line 3: unknown field "ofset"`,
-		`{"kind":"ack","offset":"7"}`:                                    `line 3: field "offset" has the wrong type`,
+		`{"kind":"ack","offset":"7"}`:                                    `line 3: field "offset" must be a whole number`,
 		"{\"kind\":\"ack\",\"value\":\"\xe9\"}":                          `line 3: not UTF-8, save the file as UTF-8`,
 	} {
 		if h, err := ReadHistory(strings.NewReader("{\"kind\":\"round\"}\n\n" + line + "\n")); err == nil || err.Error() != want || h != nil {

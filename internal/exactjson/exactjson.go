@@ -9,7 +9,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"reflect"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // exact starts from the options of encoding/json, which writes the same types: for example, a time.Duration is a number, and null
@@ -33,15 +36,35 @@ func Decode(text []byte, v any, options ...json.Options) error {
 		return err
 	}
 	field := strings.TrimPrefix(string(mismatch.JSONPointer), "/")
-	switch {
-	case field == "" && mismatch.Err == nil:
-		return errors.New("the JSON value has the wrong type")
+	switch wanted := describe(mismatch.GoType); {
 	case mismatch.Err == json.ErrUnknownName:
 		return fmt.Errorf("unknown field %.100q", field)
-	case mismatch.Err != nil:
-		return fmt.Errorf("field %.100q: %w", field, mismatch.Err)
+	case field == "" && mismatch.Err == nil:
+		return fmt.Errorf("the JSON value must be %s", wanted)
+	case mismatch.Err == nil, errors.Is(mismatch.Err, strconv.ErrSyntax):
+		return fmt.Errorf("field %.100q must be %s", field, wanted)
 	}
-	return fmt.Errorf("field %.100q has the wrong type", field)
+	return fmt.Errorf("field %.100q: %w", field, mismatch.Err)
+}
+
+// describe names the JSON values that can be decoded into t, which may be nil.
+func describe(t reflect.Type) string {
+	if t == nil {
+		return "of another type"
+	}
+	switch zero := reflect.Zero(t); {
+	case zero.CanInt(), zero.CanUint():
+		return "a whole number"
+	case zero.CanFloat():
+		return "a number"
+	case t.Kind() == reflect.Bool:
+		return "true or false"
+	case t.Kind() == reflect.Struct && t != reflect.TypeFor[time.Time](), t.Kind() == reflect.Map:
+		return "an object"
+	case t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8:
+		return "a list"
+	}
+	return "a string"
 }
 
 // DecodeBody is like Decode, for the body of a request. It returns an *http.MaxBytesError if that has more than limit bytes.

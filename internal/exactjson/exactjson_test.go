@@ -30,7 +30,10 @@ func TestErrorsNameTheField(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"nmae": "a"}`:                 `unknown field "nmae"`,
 		`{"inner": {"b": 1}}`:           `unknown field "inner/b"`,
-		`{"name": 1}`:                   `field "name" has the wrong type`,
+		`{"name": 1}`:                   `field "name" must be a string`,
+		`{"count": "1"}`:                `field "count" must be a whole number`,
+		`{"count": 1.5}`:                `field "count" must be a whole number`,
+		`{"inner": []}`:                 `field "inner" must be an object`,
 		`{"count": 300}`:                `field "count": value out of range`,
 		`{"name": "a", "name": "b"}`:    `duplicate object member name "name"`,
 		`{"name": "a", "NAME": "b"}`:    `duplicate object member name "NAME"`,
@@ -38,7 +41,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		"{\"name\": \"\xff\"}":          `invalid UTF-8 within "/name"`,
 		`{"name": "half \ud800 of it"}`: `invalid surrogate pair`,
 		`{} {}`:                         `after top-level value`,
-		`[]`:                            `the JSON value has the wrong type`,
+		`[]`:                            `the JSON value must be an object`,
 	} {
 		if err := exactjson.Decode([]byte(text), new(sample)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)

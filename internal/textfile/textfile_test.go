@@ -133,7 +133,7 @@ type sample struct {
 
 func TestALineHasExactlyOneKnownObject(t *testing.T) {
 	for line, want := range map[string]string{
-		`{"offset":"7"}`:              `field "offset" has the wrong type`,
+		`{"offset":"7"}`:              `field "offset" must be a whole number`,
 		`{"offset":7,"offset":8}`:     `duplicate object member name "offset"`,
 		`{"ofset":7}`:                 `unknown field "ofset"`,
 		`{"offset":7} {"offset":8}`:   `"{\"offset\":8}" follows the JSON object`,

@@ -68,7 +68,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 		"two objects on a line": {"{\"value\":\"1\"}{\"value\":\"2\"}\n", "--input json", cli.ExitUsage, 0,
 			`line 1: "{\"value\":\"2\"}" follows the JSON object; write each object on a line of its own; nothing is stored`},
 		"a number in place": {"{\"value\":\"1\"}\n\n{\"topic\":2}", "--input json", cli.ExitUsage, 1,
-			`line 3: field "topic" has the wrong type`},
+			`line 3: field "topic" must be a string`},
 		"Latin-1": {"{\"value\":\"1\"}\n{\"value\":\"M\xfcller\"}", "--input json", cli.ExitUsage, 1,
 			"line 2: not UTF-8, save the file as UTF-8; the record before it is stored"},
 		"no such partition": {"a\nb\n", "-p 7", cli.ExitFailed, 0, "line 1: topic no-such-partition does not exist, " +
