@@ -12,6 +12,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -207,7 +208,7 @@ func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec, files *fi
 			spec.Partitions = b.settings().NumPartitions
 		}
 		if spec.ReplicationFactor == -1 {
-			spec.ReplicationFactor = b.settings().ReplicationFactor
+			spec.ReplicationFactor = b.defaultReplicas(spec.Name, b.settings())
 		}
 	}
 	partitions, replicas := int(spec.Partitions), int(spec.Partitions)*int(spec.ReplicationFactor)
@@ -227,6 +228,15 @@ func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec, files *fi
 		return cluster.Topic{}, tooMany
 	}
 	return b.metadata.CreateTopic(ctx, spec)
+}
+
+// defaultReplicas returns the replication factor of a topic whose creation names none. A fixture creates that of the schemas so.
+func (b *Broker) defaultReplicas(name string, s *settings.Broker) int16 {
+	if name != registrystore.Topic {
+		return s.ReplicationFactor
+	}
+	factor, _ := b.internalReplicas(name, s)
+	return factor
 }
 
 // createTopicAndWait creates a topic and waits until its partitions can be used or ctx is done.

@@ -64,6 +64,7 @@ type Broker struct {
 	lock             io.Closer // of dir
 	fileCounter      fileCounter
 	fileReservations fileReservations
+	internalRefusals refusalLog
 	member           *membership.Member
 	node             *replication.Node
 	metadata         *cluster.Metadata

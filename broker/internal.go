@@ -5,17 +5,47 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
 // coordinatorTopics lists the topics whose leaders are coordinators: the internal topics, and that of the schema registry.
 var coordinatorTopics = []string{offsetsTopic, txnTopic, shareTopic, registrystore.Topic}
+
+// internalReplicas returns the replication factor with which one of coordinatorTopics is created under the settings s. If a setting
+// asks for that factor, it also returns the setting's name. Otherwise the default is lowered to the size of the cluster.
+func (b *Broker) internalReplicas(name string, s *settings.Broker) (factor int16, setting string) {
+	factor, setting = s.OffsetsReplication, "offsets.topic.replication.factor" // the schemas too
+	switch name {
+	case txnTopic:
+		factor, setting = s.TxnReplication, "transaction.state.log.replication.factor"
+	case shareTopic:
+		factor, setting = s.ShareReplication, "share.coordinator.state.topic.replication.factor"
+	}
+	if _, isSet := s.Values[setting]; isSet {
+		return factor, setting
+	}
+	// Voters that have not registered yet count too: it is better that the topic waits for them than that it lacks a replica forever.
+	return min(factor, int16(max(len(b.image().Brokers()), len(b.plan.Voters)))), ""
+}
+
+// checkInternalReplicas returns an error if a setting asks for more replicas of one of coordinatorTopics than there are brokers.
+func (b *Broker) checkInternalReplicas(name string, s *settings.Broker) error {
+	factor, setting := b.internalReplicas(name, s)
+	if brokers := len(b.image().Brokers()); setting != "" && int(factor) > brokers {
+		return fmt.Errorf("%s is %d, but the cluster has %s: start more brokers, or lower the setting",
+			setting, factor, phrase.Count(brokers, "broker"))
+	}
+	return nil
+}
 
 // ensureInternal creates an internal topic unless it exists, and waits a limited time until this node serves its partitions.
 //
@@ -49,8 +79,7 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 	if err != nil {
 		return cluster.Topic{}, err
 	}
-	// Voters that have not registered yet count too: it is better that the topic waits for them than that it lacks a replica forever.
-	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(max(len(b.image().Brokers()), len(b.plan.Voters))))
+	spec.ReplicationFactor, _ = b.internalReplicas(name, b.settings())
 	made, err := b.addTopic(ctx, spec, nil)
 	if protocol.Code(err) == kerr.TopicAlreadyExists.Code {
 		if _, isKnown := b.image().Topic(name); !isKnown { // the controller's refusal can arrive before the topic
@@ -64,10 +93,36 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 			return *t, nil
 		}
 	}
-	if errors.Is(err, kerr.PolicyViolation) && b.fileReservations.mayLogRefusal() {
+	lasts := errors.Is(err, kerr.PolicyViolation)
+	if errors.Is(err, kerr.InvalidReplicationFactor) {
+		if tooFew := b.checkInternalReplicas(name, b.settings()); tooFew != nil {
+			err, lasts = tooFew, true
+		}
+	}
+	if lasts && b.internalRefusals.mayLog(name) {
 		b.logger.Error("could not create an internal topic, so clients get COORDINATOR_NOT_AVAILABLE", "topic", name, "error", err)
 	}
 	return made, err
+}
+
+// A refusalLog limits the log lines about internal topics that cannot be created, because clients retry.
+type refusalLog struct {
+	mu     sync.Mutex // guards logged
+	logged map[string]time.Time
+}
+
+// mayLog reports whether the refusal of a topic should be logged. It returns true at most once a minute for each topic.
+func (l *refusalLog) mayLog(topic string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.logged[topic]) < time.Minute {
+		return false
+	}
+	if l.logged == nil {
+		l.logged = map[string]time.Time{}
+	}
+	l.logged[topic] = time.Now()
+	return true
 }
 
 // checkInternal logs a warning for each internal topic that cannot be created with the settings s. Kafka starts with
@@ -84,22 +139,22 @@ func (b *Broker) checkInternal(s *settings.Broker) {
 	}
 }
 
-// internalSpec returns the partition count, replication factor and configs with which the named internal topic is created.
+// internalSpec returns the partition count and the configs with which the named internal topic is created.
 func internalSpec(name string, s *settings.Broker) (cluster.TopicSpec, error) {
 	spec := cluster.TopicSpec{Name: name, Configs: map[string]string{"cleanup.policy": "compact"}}
 	switch name {
 	case offsetsTopic:
-		spec.Partitions, spec.ReplicationFactor = s.OffsetsPartitions, s.OffsetsReplication
+		spec.Partitions = s.OffsetsPartitions
 		spec.Configs["compression.type"] = "producer"
 		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.OffsetsSegmentBytes))
 	case txnTopic:
-		spec.Partitions, spec.ReplicationFactor = s.TxnPartitions, s.TxnReplication
+		spec.Partitions = s.TxnPartitions
 		spec.Configs["compression.type"] = "uncompressed"
 		spec.Configs["unclean.leader.election.enable"] = "false"
 		spec.Configs["min.insync.replicas"] = strconv.Itoa(int(s.TxnMinISR))
 		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.TxnSegmentBytes))
 	case shareTopic:
-		spec.Partitions, spec.ReplicationFactor = s.SharePartitions, s.ShareReplication
+		spec.Partitions = s.SharePartitions
 		spec.Configs["cleanup.policy"] = "delete" // only the coordinator may delete records, once they are no longer needed
 		spec.Configs["retention.ms"] = "-1"
 		spec.Configs["retention.bytes"] = "-1"
@@ -108,7 +163,6 @@ func internalSpec(name string, s *settings.Broker) (cluster.TopicSpec, error) {
 		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.ShareSegmentBytes))
 	case registrystore.Topic:
 		spec.Partitions = 1
-		spec.ReplicationFactor = 3
 	default:
 		return spec, fmt.Errorf("%s is not an internal topic: %w", name, kerr.InvalidRequest)
 	}

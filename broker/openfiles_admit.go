@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // This file decides whether the broker has enough file descriptors: for new partitions, and at its start for stored ones.
@@ -31,7 +30,6 @@ type fileSurvey struct{ capacities []fileCapacity }
 type fileReservations struct {
 	mu      sync.Mutex // guards the fields below
 	pending []*growth  // admitted, and perhaps not in the metadata yet
-	logged  time.Time  // when mayLogRefusal last returned true
 }
 
 // reserveFiles returns an error if g would exceed the free file descriptors of any broker's process. It assumes that
@@ -85,17 +83,6 @@ func (b *Broker) reservedReplicasLocked(except string) (replicas int) {
 		replicas += n
 	}
 	return replicas
-}
-
-// mayLogRefusal reports whether a refusal that clients retry should be logged. It returns true at most once a minute.
-func (r *fileReservations) mayLogRefusal() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if time.Since(r.logged) < time.Minute {
-		return false
-	}
-	r.logged = time.Now()
-	return true
 }
 
 // startFiles is the number of file descriptors that a start needs besides those of replicas, for recovery and listeners.

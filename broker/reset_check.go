@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/internal/settings"
@@ -31,7 +32,7 @@ func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics [
 	brokers, capacities := len(b.image().Brokers()), b.fileCapacitiesAfterReset(ctx)
 	partitions, replicas := 0, 0
 	for i, t := range topics {
-		spec, err := b.specAfterReset(rules.settings, t, brokers)
+		spec, err := b.specAfterReset(rules.settings, t)
 		if err == nil {
 			err = b.checkReplicas(ctx, rules.settings, spec, brokers)
 		}
@@ -72,13 +73,17 @@ func (b *Broker) checkOwnPermissions() error {
 	return nil
 }
 
-// specAfterReset returns the spec with which t would be created under the settings s, in a cluster with the given
-// number of brokers.
-func (b *Broker) specAfterReset(s *settings.Broker, t NewTopic, brokers int) (cluster.TopicSpec, error) {
+// specAfterReset returns the spec with which t would be created under the settings s.
+func (b *Broker) specAfterReset(s *settings.Broker, t NewTopic) (cluster.TopicSpec, error) {
+	if slices.Contains(coordinatorTopics, t.Name) && t.Replicas == 0 {
+		if err := b.checkInternalReplicas(t.Name, s); err != nil {
+			return cluster.TopicSpec{}, fmt.Errorf("%s cannot be created: %w", t.Name, err)
+		}
+	}
 	if !cluster.IsInternal(t.Name) {
 		return cluster.TopicSpec{
 			Name: t.Name, Configs: t.Configs,
-			Partitions: cmp.Or(t.Partitions, s.NumPartitions), ReplicationFactor: cmp.Or(t.Replicas, s.ReplicationFactor),
+			Partitions: cmp.Or(t.Partitions, s.NumPartitions), ReplicationFactor: cmp.Or(t.Replicas, b.defaultReplicas(t.Name, s)),
 		}, nil
 	}
 	if t.Name == shareTopic && b.requireShareGroups() != nil {
@@ -88,7 +93,7 @@ func (b *Broker) specAfterReset(s *settings.Broker, t NewTopic, brokers int) (cl
 	if err != nil {
 		return spec, err
 	}
-	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(brokers))
+	spec.ReplicationFactor, _ = b.internalReplicas(t.Name, s)
 	if err := settings.CheckTopic(spec.Configs, s); err != nil {
 		return spec, fmt.Errorf("the broker's settings do not allow to create %s: %w", t.Name, err)
 	}

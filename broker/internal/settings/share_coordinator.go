@@ -23,7 +23,7 @@ var shareCoordinatorKeys = []key[Broker]{
 		doc:  "How often the coordinator deletes records of __share_group_state that are no longer needed."},
 	{name: "share.coordinator.state.topic.replication.factor", typ: typeShort, def: "3", check: atLeast(1),
 		bind: func(s *Broker) any { return &s.ShareReplication },
-		doc:  "The number of replicas of __share_group_state, at most one for each broker."},
+		doc:  "The number of replicas of __share_group_state. If it is not set, the topic gets at most one for each broker."},
 	{name: "share.coordinator.state.topic.segment.bytes", typ: typeInt, def: "104857600", check: atLeast(1),
 		bind: func(s *Broker) any { return &s.ShareSegmentBytes }, doc: "segment.bytes of __share_group_state."},
 	{name: "share.coordinator.threads", typ: typeInt, def: "1", check: atLeast(1),
