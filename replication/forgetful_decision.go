@@ -32,11 +32,9 @@ const (
 	// intactMajority means that a majority of the other voters is intact and has responded. One of them was part of every
 	// majority that this replica was part of.
 	intactMajority
-	// allVoters means that too few voters are intact, but all have responded.
+	// allVoters means that too few voters are intact, but all have responded. A new cluster needs that too, because a voter that has not
+	// responded may have the data of an earlier start.
 	allVoters
-	// emptyMajority means that a majority has responded and has no entries. This may be the first start of a cluster with
-	// a late founder.
-	emptyMajority
 )
 
 // A readmissionDecision summarizes the responses of the other replicas for a forgetful one.
@@ -102,8 +100,6 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	case best.lastIndex == 0 || best.copying: // a half-copied log names the voters of long ago
 	case len(d.missing) == 0:
 		d.quorum = allVoters
-	case replicas == nil && best.lastTerm <= 1 && responded > len(voters)/2:
-		d.quorum = emptyMajority
 	}
 	return d
 }

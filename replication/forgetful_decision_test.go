@@ -63,7 +63,8 @@ func TestDecideReadmission(t *testing.T) {
 		{"a new replica of a single voter", []int32{2, 1}, replies{2: leads(2, intact(4, 9, 2))}, intactMajority, 4, 9},
 		{"a half-copied log never wins", []int32{1, 2}, replies{2: halfCopied}, noQuorum, 4, 0},
 		{"empty replicas wait for the third", three, replies{2: empty}, noQuorum, 1, 0},
-		{"empty founders of a cluster", nil, replies{2: empty}, emptyMajority, 1, 0},
+		{"empty founders wait for the third", nil, replies{2: empty}, noQuorum, 1, 0},
+		{"all founders of a cluster", nil, replies{2: empty, 3: empty}, allVoters, 1, 0},
 		{"one empty founder", nil, nil, noQuorum, 1, 0},
 		{"a founder with entries", nil, replies{2: intact(4, 9, three...)}, noQuorum, 4, 0},
 	} {
@@ -106,14 +107,14 @@ func TestOnlyAnOlderGroupHasLostRecords(t *testing.T) {
 }
 
 // readmissionWait.isOver lets a replica that may have lost entries rejoin with a quorum, and never without
-// one. An unclean vote waits for a second query. Only a majority of empty logs, as at the first start of a cluster, suffices after a timeout.
-func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
+// one. An unclean vote waits for a second query.
+func TestNoTimeReplacesAQuorum(t *testing.T) {
 	for quorum, want := range map[quorumKind][]bool{
-		noQuorum: {false, false, false}, intactMajority: {true, true, true}, allVoters: {false, true, true}, emptyMajority: {false, false, true},
+		noQuorum: {false, false, false}, intactMajority: {true, true, true}, allVoters: {false, true, true},
 	} {
 		var w readmissionWait
 		began := time.Now()
-		for i, after := range []time.Duration{0, lateFounderDelay - 1, time.Hour} {
+		for i, after := range []time.Duration{0, time.Second, time.Hour} {
 			if got := w.isOver(readmissionDecision{quorum: quorum}, began.Add(after)); got != want[i] {
 				t.Errorf("quorum %d after %v: %t, want %t", quorum, after, got, want[i])
 			}

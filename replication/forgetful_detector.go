@@ -10,19 +10,13 @@ import (
 // This file contains the detector's part of the rule in forgetful.go: it queries the other replicas on behalf of a
 // forgetful one, and applies their responses.
 
-const (
-	// lateFounderDelay is how long the empty founders of a cluster wait for one that has not
-	// responded. It may have the data of an earlier start.
-	lateFounderDelay = 5 * time.Second
-	// waitWarningDelay is how long a replica waits for other voters or for a leader before it logs why.
-	waitWarningDelay = 10 * time.Second
-)
+// waitWarningDelay is how long a replica waits for other voters or for a leader before it logs why.
+const waitWarningDelay = 10 * time.Second
 
 // A readmissionWait tracks how long a forgetful replica has been waiting. Only the detector uses it.
 type readmissionWait struct {
-	since      time.Time // time of the first responses that did not suffice
-	emptySince time.Time // since when a majority has responded without entries
-	warned     bool
+	since  time.Time // time of the first responses that did not suffice
+	warned bool
 	// wasUnclean is true if the previous responses would have allowed an unclean vote.
 	wasUnclean bool
 	// announce requests another query after the replica has begun to accept appends. The leader waits for a query before
@@ -89,8 +83,7 @@ func (d *detector) readmit(q *groupStatus) {
 }
 
 // isOver reports whether a replica that may have lost entries can stop waiting for the others and apply the decision d.
-// That requires a quorum of responses and, if it is a majority with empty logs, that this has lasted for
-// lateFounderDelay. It updates w.
+// That requires a quorum of responses. It updates w.
 //
 // An unclean vote requires two such decisions in a row. The responses to one query are from different moments, so a follower
 // can show the result of an election that its leader's response does not show yet. The next query finds that leader.
@@ -100,22 +93,16 @@ func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 	}
 	isUnconfirmed := d.isUnclean() && !w.wasUnclean
 	w.wasUnclean = d.isUnclean()
-	if d.quorum != emptyMajority {
-		w.emptySince = time.Time{}
-		return d.quorum != noQuorum && !isUnconfirmed
-	}
-	if w.emptySince.IsZero() {
-		w.emptySince = now
-	}
-	return now.Sub(w.emptySince) >= lateFounderDelay && !isUnconfirmed
+	return d.quorum != noQuorum && !isUnconfirmed
 }
 
 // warnOfWait logs a warning that a replica that may have lost entries is waiting for the nodes in missing to respond,
 // and what the operator can do.
 func (p *Partition) warnOfWait(missing []int32) {
 	if p.replicas() == nil {
-		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters; "+
-			"if one will not return, see "+manual.URL+"guides/operating.md#replace-a-disk", "not_responding", missing)
+		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters. A new cluster needs all of them: "+
+			"start the missing ones, or correct controller.quorum.voters. If one will not return, see "+
+			manual.URL+"guides/operating.md#two-of-three-copies-of-the-metadata-are-lost", "not_responding", missing)
 		return
 	}
 	p.logger.Warn("this replica waits for replicas that have the partition's data; "+

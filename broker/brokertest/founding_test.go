@@ -2,6 +2,7 @@ package brokertest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -192,28 +193,48 @@ func TestClusterWithoutAControllerStopsNoOtherCluster(t *testing.T) {
 	})
 }
 
-func TestFounderKeepsItsLogWhenTheOthersFoundedAgain(t *testing.T) {
-	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+func TestEmptyVotersWaitForTheOneWithTheData(t *testing.T) {
+	log := new(journal)
+	inSceneOf(t, brokertest.Options{Logger: log.logger()}, 3, []int32{1, 2, 3}, func(s *scene) {
 		s.write("of the first history", 1, 2, 3)
 		time.Sleep(time.Second)
 		s.must(s.Stop(3))
 		s.replaceDisk(1)
 		s.replaceDisk(2)
-		started := make(chan error)
-		go func() { started <- s.Start(s.Context(), 1) }()
-		s.must(s.Start(s.Context(), 2))
-		s.must(<-started)
-		s.create(1, "second", 1, 2)
-
-		if err := s.Start(s.Context(), 3); err == nil || !strings.Contains(err.Error(), twoFoundings) {
-			s.Fatalf("start of broker 3: %v, want %q", err, twoFoundings)
+		log.take()
+		s.wantNoStart(1, 2)
+		if lines := log.take(); strings.Count(lines, "not_responding=[3]") != 2 || !strings.Contains(lines, "A new cluster needs all") {
+			s.Errorf("both brokers must name the missing voter:\n%s", lines)
 		}
-		s.wantView("2 brokers, topics [second]", 1, 2)
-
-		s.replaceDisk(1) // the operator abandons the second cluster
-		s.replaceDisk(2)
 		s.judge()
 		s.wantView("3 brokers, topics [t]", 1, 2, 3)
+	})
+}
+
+func TestOnlyTheFirstStartNeedsAllVoters(t *testing.T) {
+	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+		for node := int32(1); node <= 3; node++ {
+			s.replaceDisk(node)
+		}
+		s.wantNoStart(1, 2)
+		s.must(s.StartAll(s.Context()))
+		for node := int32(1); node <= 3; node++ {
+			s.must(s.Stop(node))
+		}
+		started := make(chan error)
+		go func() { started <- s.Start(s.Context(), 2) }()
+		s.must(errors.Join(s.Start(s.Context(), 3), <-started))
+		s.create(2, "later", 2, 3)
+	})
+}
+
+func TestAClusterOfOneBrokerStartsWithoutAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began, log := time.Now(), new(journal)
+		brokertest.StartCluster(t, 1, brokertest.Options{Logger: log.logger()})
+		if took, warnings := time.Since(began), log.take(); took >= time.Second || warnings != "" {
+			t.Errorf("the start took %v, and warned %q", took, warnings)
+		}
 	})
 }
 

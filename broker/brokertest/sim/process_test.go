@@ -68,6 +68,9 @@ func TestChildProcess(t *testing.T) {
 	cryptotest.SetGlobalRandom(t, *oneSeed)
 	o := &outcome{plan: planOf(*oneSeed), counts: counts{}}
 	o.run(t, os.Stderr)
+	if *oneSeed%foundingEvery == 0 {
+		o.runFoundingTrial(t, os.Stderr)
+	}
 	var stats debug.GCStats
 	debug.ReadGCStats(&stats)
 	var encoded bytes.Buffer

@@ -61,6 +61,9 @@
 // In one epilogue of four, no broker reaches another for up to 15 s. A member of each kind of group that goes on sending heartbeats
 // must stay, or it is "member-removed". A silent one must be gone one session after a coordinator serves again, or it is
 // "member-kept" (sessions_test.go).
+//
+// Every second seed then starts, wipes and restarts the three voters of a new cluster in any order. While one disk keeps the
+// cluster, a record that a cluster of another founding acknowledges is a "second-cluster" (founding_test.go).
 package sim_test
 
 import (

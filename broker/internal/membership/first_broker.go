@@ -14,6 +14,14 @@ import (
 // The configuration of a cluster's first broker names no other broker, even after the cluster has grown. So with an
 // empty disk, its configuration does not show whether it must found a cluster or join one.
 
+type onlyBrokerKey struct{}
+
+// WithOnlyBroker returns a context for the start of a broker that has never had others beside it. It then waits for an existing
+// cluster only if its settings say so.
+func WithOnlyBroker(ctx context.Context) context.Context {
+	return context.WithValue(ctx, onlyBrokerKey{}, true)
+}
+
 // JoinsExisting reports whether this broker must copy the metadata from other brokers, rather than found a new cluster
 // if its log is empty. A first broker with an empty disk waits briefly for an existing cluster to connect.
 //
@@ -32,7 +40,8 @@ func (m *Member) JoinsExisting(ctx context.Context) (bool, error) {
 		}
 	}
 	_, err := m.cfg.FS.Stat(filepath.Join(m.dir, replication.PartitionID{TopicID: cluster.MetadataTopicID}.String()))
-	if !errors.Is(err, fs.ErrNotExist) || s.FoundingWait == 0 {
+	isOnly := ctx.Value(onlyBrokerKey{}) != nil && s.Values["oncelog.founding.wait.ms"] == ""
+	if !errors.Is(err, fs.ErrNotExist) || s.FoundingWait == 0 || isOnly {
 		return false, ignoreNotExist(err)
 	}
 	return m.awaitExistingCluster(ctx, s.FoundingWait)
