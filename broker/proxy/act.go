@@ -204,29 +204,26 @@ func (o *reorderWait) isOvertakenBy(e *exchange) bool {
 	return matches(e.event) && !skipsIdle && !skipsLookup || matches(e.delivery.event)
 }
 
-// duplicate forwards a request and keeps its frame, so that it is sent again after the response, or right away if
-// answered is false because none is expected.
+// duplicate forwards a request and keeps its frame, so that it is sent again after the response. It does not repeat a
+// request without a response (answered is false): the proxy could not see that the client lacks a permission, and would
+// use its own.
 func (s *session) duplicate(ctx context.Context, e *exchange, frame []byte, answered bool) error {
-	if !s.p.requests.keep(len(frame)) {
+	switch {
+	case !answered:
+		e.takeHit().Miss("not sent again: a client with acks=0 does not retry, so set acks=1 or acks=all")
+		e.endWrite()
+	case !s.p.requests.keep(len(frame)):
 		e.takeHit().Fail(fmt.Errorf("the proxy holds too much data to keep %d more bytes", len(frame)))
 		e.endWrite()
-		return s.forward(ctx, e, frame, answered)
+	default:
+		e.frame = frame
 	}
-	e.frame = frame
-	if answered {
-		return s.forward(ctx, e, frame, true)
-	}
-	if _, err := s.upstream.Write(frame); err != nil {
-		s.abandon(e)
-		return err
-	}
-	s.sendDuplicate(e, false)
-	return nil
+	return s.forward(ctx, e, frame, answered)
 }
 
 // sendDuplicate starts a goroutine that resends the request of e on a new connection after the fault rule's delay, and
-// then records the outcome in e's hit. answered reports whether the request expects a response.
-func (s *session) sendDuplicate(e *exchange, answered bool) {
+// then records the outcome in e's hit.
+func (s *session) sendDuplicate(e *exchange) {
 	p, hit, frame, node := s.p, e.takeHit(), e.frame, s.node
 	e.frame = nil
 	p.wg.Go(func() {
@@ -242,7 +239,7 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 			}
 		}
 		hit.Forwarded = event.Repeated
-		outcome, err := p.resend(s.dial, e.request, frame, node, answered)
+		outcome, err := p.resend(s.dial, e.request, frame, node)
 		if err != nil {
 			hit.Miss(fmt.Sprint("not sent again: ", err))
 			return
@@ -251,9 +248,8 @@ func (s *session) sendDuplicate(e *exchange, answered bool) {
 	})
 }
 
-// resend sends a request's frame to node on a new connection of dial, and returns a description of the outcome. It waits for
-// the response only if answered is true.
-func (p *Proxy) resend(dial dialFunc, r protocol.Request, frame []byte, node int32, answered bool) (outcome string, err error) {
+// resend sends a request's frame to node on a new connection of dial, and returns a description of the outcome.
+func (p *Proxy) resend(dial dialFunc, r protocol.Request, frame []byte, node int32) (outcome string, err error) {
 	c, _, err := p.dialWith(p.ctx, dial, node)
 	if err != nil {
 		return "", err
@@ -265,10 +261,6 @@ func (p *Proxy) resend(dial dialFunc, r protocol.Request, frame []byte, node int
 	up := newSide(c)
 	if err := p.logIn(p.ctx, up); err != nil {
 		return "", err
-	}
-	if !answered {
-		_, err := up.Write(frame)
-		return "sent again", err
 	}
 	response, err := p.roundTrip(up, r, frame)
 	if err != nil {

@@ -113,7 +113,9 @@ func TestAFaultIsNotCountedIfItsClientLeavesFirst(t *testing.T) {
 }
 
 func TestFaultsOfTheResponseWithoutAcks(t *testing.T) {
-	for rule, happens := range map[string]bool{"lose-response": false, "error code=NOT_ENOUGH_REPLICAS at=response": true} {
+	for rule, happens := range map[string]bool{
+		"lose-response": false, "duplicate": false, "error code=NOT_ENOUGH_REPLICAS at=response": true,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
 			client := s.ready(kgo.RequiredAcks(kgo.NoAck()))

@@ -183,7 +183,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		s.p.requests.drop(len(e.frame))
 		e.frame = nil
 	default:
-		s.sendDuplicate(e, true)
+		s.sendDuplicate(e)
 	}
 	return nil
 }
