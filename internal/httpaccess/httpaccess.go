@@ -1,7 +1,8 @@
 // Package httpaccess controls access to the console page, the HTTP API and the control port of a proxy.
 //
-// Server.NeedsToken decides at startup whether a server has a token, and Check authorizes each request. /metrics,
-// /healthz, /readyz and the identity of a page are open, and the schema registry uses the broker's logins.
+// Server.NeedsToken decides at startup whether a server has a token, and Check authorizes each request. /healthz,
+// /readyz and the identity of a page are open, and so is /metrics unless the server is Restricted. The schema registry uses the
+// broker's logins.
 package httpaccess
 
 import (

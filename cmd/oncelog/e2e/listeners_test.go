@@ -98,10 +98,14 @@ func (m listenerMix) passes(v visitor, listener string) bool {
 // follows the client listener. The page requires its token if the broker has credentials, or if a port for clients
 // rejects a client without any.
 func (m listenerMix) admits(v visitor) (between, registry, page bool) {
-	stranger := visitors[0]
-	open := !m.kinds[clientListener].encrypts() && m.passes(stranger, clientListener) && m.passes(stranger, betweenListener) &&
-		!m.kinds[controllerListener].needsCertificate()
+	open := !m.kinds[clientListener].encrypts() && !m.restricts()
 	return m.passes(v, betweenListener) && m.passes(v, controllerListener), m.passes(v, clientListener), open || v.token
+}
+
+// restricts reports whether the broker has permissions, or a port that rejects a client without credentials.
+func (m listenerMix) restricts() bool {
+	stranger := visitors[0]
+	return !m.passes(stranger, clientListener) || !m.passes(stranger, betweenListener) || m.kinds[controllerListener].needsCertificate()
 }
 
 // listenerMixes returns combinations of security settings for a broker's three listeners, with and without an
@@ -339,7 +343,7 @@ func (m listenerMix) try(t *testing.T, authority *testAuthority) {
 				"between brokers": {m.joins(t, v, secure, controller), between},
 				"the registry":    {reads(t, v, secure, b.SchemaRegistry+"/subjects", ""), registry},
 				"the page":        {reads(t, v, nil, page+"/api/events?follow=false", token), console},
-				"the metrics":     {reads(t, v, nil, page+"/metrics", ""), true},
+				"the metrics":     {reads(t, v, nil, page+"/metrics", token), v.token || !m.restricts()},
 			} {
 				if result[0] != result[1] {
 					t.Errorf("%s, %s: admitted %t, want %t", v.name, place, result[0], result[1])

@@ -23,8 +23,8 @@ func answeredWithoutToken(t *testing.T, method, url string) int {
 	return response.StatusCode
 }
 
-// If clients must log in, the broker's console page requires its token, even on loopback; metrics and health checks do
-// not. Commands of the same system user find the token; other users, who cannot read its temporary directory, do not.
+// If clients must log in, the broker's console page requires its token, even on loopback. Commands of the same system
+// user find the token; other users, who cannot read its temporary directory, do not.
 func TestPageAsksForItsTokenWhereClientsLogIn(t *testing.T) {
 	for name, flags := range map[string][]string{"one process": {"--faults"}, "processes": {"--brokers", "3", "--processes"}} {
 		t.Run(name, func(t *testing.T) {
@@ -41,11 +41,6 @@ func TestPageAsksForItsTokenWhereClientsLogIn(t *testing.T) {
 			}
 			if got := answeredWithoutToken(t, http.MethodPost, page+"/api/reset"); got != http.StatusUnauthorized {
 				t.Errorf("reset without the token: %d", got)
-			}
-			for _, path := range []string{"/metrics", "/healthz", "/readyz"} {
-				if got := answeredWithoutToken(t, http.MethodGet, p.HTTP+path); got != http.StatusOK {
-					t.Errorf("GET %s: %d", path, got)
-				}
 			}
 			address := strings.TrimPrefix(page, "http://")
 			if code, _, errOut := execute(t, "", "reset", "-b", address); code != cli.ExitOK {

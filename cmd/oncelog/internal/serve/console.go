@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
@@ -127,12 +128,27 @@ func (s *localBrokers) pageURL() string {
 	return cli.PageAt(url, s.token)
 }
 
-// besidePage returns a handler that routes /metrics, /healthz and /readyz to node, and all other paths to page.
-func besidePage(node http.Handler, page http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	for _, path := range []string{"/metrics", "/healthz", "/readyz"} {
-		mux.Handle(path, node)
+// handlerOf returns the handler of one HTTP server: the console page, if there is one, beside the routes of a broker.
+func (s *localBrokers) handlerOf(one *server) http.Handler {
+	if one.own == nil {
+		return s.console
 	}
-	mux.Handle("/", page)
+	mux := http.NewServeMux()
+	mux.Handle("/healthz", one.own)
+	mux.Handle("/readyz", one.own)
+	mux.HandleFunc("/metrics", func(w http.ResponseWriter, r *http.Request) {
+		if s.restricted && httpaccess.Check(r, s.token) != nil {
+			w.Header().Set("WWW-Authenticate", "Bearer")
+			http.Error(w, metricsNeedToken, http.StatusUnauthorized)
+			return
+		}
+		one.own.ServeHTTP(w, r)
+	})
+	if s.console != nil {
+		mux.Handle("/", s.console)
+	}
 	return mux
 }
+
+const metricsNeedToken = "the metrics need a token, because they name topics and this broker has logins or permissions: " +
+	"start it with --token-file FILE, and send the header Authorization: Bearer TOKEN"

@@ -46,6 +46,8 @@ type localBrokers struct {
 	hidden  bool            // the banner omits the token
 	forget  []func() error  // remove the records by which other commands find the page and the schema registry
 
+	restricted bool // the brokers have logins or permissions, so their metrics need the token too
+
 	pages pages.List // the pages that the brokers report to commands
 
 	registry string        // URL of the schema registry; empty if there is none
@@ -117,6 +119,7 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 	}
 	page := besideBrokers(nodes[0].Properties, access.Client)
 	page.Restricted = page.Restricted || brokers[0].AsksLogin()
+	s.restricted = page.Restricted
 	// The output of the image is a log in any format.
 	s.hidden = hidesToken(s.app, page.Restricted) || f.asImage && page.Restricted && s.app.Format == "json"
 	for _, n := range nodes {
@@ -203,14 +206,7 @@ func (s *localBrokers) serve(config console.Config, demos, breakable bool) error
 		if one.stop != nil {
 			continue // already serving oncelog cluster
 		}
-		var handler http.Handler = s.console
-		switch {
-		case s.console == nil:
-			handler = one.own
-		case one.own != nil:
-			handler = besidePage(one.own, s.console)
-		}
-		one.stop = serveOn(s.app, one.listener, pages.Identify(s.cluster.PageID, handler))
+		one.stop = serveOn(s.app, one.listener, pages.Identify(s.cluster.PageID, s.handlerOf(one)))
 		names = append(names, cli.ServerNames(one.address, one.listener.Addr().String())...)
 	}
 	if s.console != nil && (breakable || s.token != "") {
