@@ -83,6 +83,7 @@ func resetFetchRequest(r *kmsg.FetchRequest) {
 //   - The request waits for MinBytes below the high watermark, or below the last stable offset with read_committed. It
 //     wakes when these offsets advance, not on appends.
 //   - For an offset between the high watermark and the log end, the response is empty, not OFFSET_OUT_OF_RANGE.
+//   - If a topic is created or recreated during the wait, a request that names it gets UNKNOWN_TOPIC_OR_PARTITION.
 //   - From v11 on, followers serve too (fetch_follower.go), and a leader may send
 //     the consumer to one (fetch_redirect.go).
 //
@@ -161,12 +162,17 @@ func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait ti
 	waits = maxWait > 0
 	for i, part := range r.plan.parts {
 		item := &r.items[i]
-		was := item.partition != nil
+		was, isAgain, earlier := item.partition != nil, item.part != nil, item.topic
 		*item = fetchItem{part: part, missing: item.missing, held: item.held, leader: currentLeader{-1, -1}}
 		if item.err = item.missing; item.err != nil {
 			continue
 		}
 		item.topic, item.partition, item.err = part.findReplica(set, r.version >= 13)
+		if t := item.topic; isAgain && r.version < 13 && t != nil && (earlier == nil || earlier.ID != t.ID) {
+			// The offset, and what track has decided, belong to another topic with this name.
+			item.topic, item.partition, waits = nil, nil, false
+			item.err = fmt.Errorf("topic %s was created during the fetch: %w", t.Name, kerr.UnknownTopicOrPartition)
+		}
 		if item.err != nil {
 			if was || item.topic != nil {
 				waits = false // the replica was removed meanwhile, or is on another broker
