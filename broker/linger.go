@@ -46,3 +46,9 @@ func (b *Broker) othersHaveMajority() bool {
 	})
 	return len(remaining) > len(voters)/2
 }
+
+// isFencedOrStopping reports whether new partitions should avoid a broker. Metadata still lists a stopping broker, but a
+// partition on it would soon be offline. Source: BrokerHeartbeatManager.UsableBrokerIterator.
+func (b *Broker) isFencedOrStopping(node int32) bool {
+	return b.member.Fenced(node) || b.node.IsStopping(node) || b.isClosing() && node == b.nodeID()
+}

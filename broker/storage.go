@@ -78,7 +78,7 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings.Broker, isNew boo
 		metadata.FirstProducerID = int64(s.FirstProducerID)
 	}
 	if b.plan.Joins {
-		metadata.Forward, metadata.Fenced = b.forwardChange, b.member.Fenced
+		metadata.Forward, metadata.Fenced = b.forwardChange, b.isFencedOrStopping
 	}
 	if err := b.retryWhileDiskFull(ctx, isNew, func() (err error) {
 		b.metadata, err = cluster.Open(ctx, b.node, b.plan.VoterIDs(), b.cfg.FS, metadata)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -68,6 +69,37 @@ func TestAStopDropsOnlyTheRequestsThatItCancels(t *testing.T) {
 					t.Errorf("the second request ends with %v, want a closed connection", err)
 				}
 			})
+		})
+	}
+}
+
+func TestAStoppingBrokerGetsNoNewPartition(t *testing.T) {
+	for stopping := int32(1); stopping <= 3; stopping++ { // one of them is the controller
+		inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+			askAt[*kmsg.MetadataResponse](s, stopping, &kmsg.MetadataRequest{Version: 9}) // this connection makes it linger
+			other, server, stopped := stopping%3+1, s.Servers[stopping-1].Broker, make(chan error)
+			go func() { stopped <- server.Close(s.Context()) }()
+			defer func() { s.must(<-stopped) }()
+			time.Sleep(500 * time.Millisecond)
+			create := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 500, Topics: []kmsg.CreateTopicsRequestTopic{
+				{Topic: "one", NumPartitions: 3, ReplicationFactor: 1}, {Topic: "two", NumPartitions: 3, ReplicationFactor: 2},
+			}}
+			grow := &kmsg.CreatePartitionsRequest{TimeoutMillis: 500, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "one", Count: 6}}}
+			for _, change := range []kmsg.Request{create, grow} {
+				s.must(firstErrorIn(reflect.ValueOf(askAt[kmsg.Response](s, other, change)).Elem()))
+			}
+			lookup := &kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: new("one")}, {Topic: new("two")}}}
+			got, partitions := askAt[*kmsg.MetadataResponse](s, other, lookup), 0
+			for _, topic := range got.Topics {
+				for _, p := range topic.Partitions {
+					if partitions++; slices.Contains(p.Replicas, stopping) {
+						s.Errorf("%s-%d has the replicas %v, although broker %d is stopping", *topic.Topic, p.Partition, p.Replicas, stopping)
+					}
+				}
+			}
+			if len(got.Brokers) != 3 || partitions != 9 {
+				s.Errorf("Metadata lists %d brokers and %d partitions, want 3 and 9", len(got.Brokers), partitions)
+			}
 		})
 	}
 }

@@ -287,7 +287,7 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 	return out, err
 }
 
-// fenced returns, by broker id, whether each broker is unresponsive. It returns nil unless c places new partitions.
+// fenced returns, by broker id, whether each broker is unresponsive or stopping. It returns nil unless c places new partitions.
 func (m *Metadata) fenced(c change) map[int32]bool {
 	if m.cfg.Fenced == nil || c.CreateTopic == nil && c.AddPartitions == nil {
 		return nil

@@ -68,7 +68,7 @@ type Config struct {
 	Leader func() int32
 	// WaitLed blocks until the metadata has a leader. It is required if Forward is set.
 	WaitLed func(ctx context.Context) error
-	// Fenced reports whether a broker is unresponsive. If it is nil, none is.
+	// Fenced reports whether a broker is unresponsive or stopping. If it is nil, none is.
 	Fenced func(node int32) bool
 	Logger *slog.Logger // if nil, nothing is logged
 

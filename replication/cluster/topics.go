@@ -42,7 +42,7 @@ type decisionInput struct {
 	id     UUID
 	time   int64 // in ms since the Unix epoch
 	random int   // not negative; selects where placement starts
-	// fenced marks the unresponsive brokers. New replicas are placed on them only if there is no alternative.
+	// fenced marks the unresponsive and the stopping brokers. New replicas are placed on them only if there is no alternative.
 	fenced map[int32]bool
 }
 
