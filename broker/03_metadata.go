@@ -25,8 +25,7 @@ const autoCreateTime = 10 * time.Second
 // handleMetadata returns the live brokers, the controller, and the leaders and replicas of the requested topics' partitions.
 //
 //   - A null topic list selects all topics and an empty list selects none, except in v0, where it selects all. A
-//     listing of all topics includes a new topic once its partitions have leaders. It is not sorted if it
-//     has five or more topics.
+//     listing of all topics includes a new topic once its partitions have leaders. It is not sorted.
 //   - A name that appears twice gets one result.
 //   - A topic that the request creates automatically is reported as UNKNOWN_TOPIC_OR_PARTITION. Clients retry, and then
 //     its partitions have leaders. The response is the same if the creation fails; the cause is logged.
@@ -81,7 +80,7 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 			}
 		}
 		if b.strict == nil { // the strict mode has its own order for every list
-			unsortLongList(resp.Topics)
+			unsort(resp.Topics)
 		}
 		return nil
 	}
@@ -106,12 +105,9 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 	return nil
 }
 
-// unsortLongList reorders the sorted list of all topics, unless it is so short that Kafka may keep
-// its order too. The internal topics go last, so that the others are not sorted without them either.
-func unsortLongList(topics []kmsg.MetadataResponseTopic) {
-	if len(topics) <= maxOrderedMetadataTopics {
-		return
-	}
+// unsort reorders the sorted list of all topics, because Kafka lists them in the order of a hash table. The internal
+// topics go last, so that the others are not sorted without them either.
+func unsort(topics []kmsg.MetadataResponseTopic) {
 	var internal []kmsg.MetadataResponseTopic
 	others := topics[:0]
 	for _, t := range topics {

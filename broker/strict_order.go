@@ -42,7 +42,7 @@ func reordered[Q, R any](m *strictMode, handle func(context.Context, Q, R) error
 
 // Kafka keeps the order of short lists in two places, and so does the mode.
 const (
-	maxOrderedMetadataTopics   = 4 // that a Metadata request names; by default also in the list of all topics
+	maxOrderedMetadataTopics   = 4 // that a Metadata request names
 	maxOrderedOffsetPartitions = 2 // of a topic in a list of all offsets
 )
 

@@ -173,9 +173,9 @@ func TestCreatePartitionsTellsNoneFromNull(t *testing.T) {
 	}
 }
 
-// The list of all topics is sorted only if it is short. A longer one is not sorted in either
-// direction, also for a client that leaves out the internal topics.
-func TestMetadataDoesNotSortALongList(t *testing.T) {
+// The list of all topics is not sorted, even for a client that leaves out the internal topics. With more than two, it is not
+// sorted in reverse either.
+func TestMetadataDoesNotSortAllTopics(t *testing.T) {
 	internals := []string{offsetsTopic, txnTopic, shareTopic}
 	for internal := range len(internals) + 1 {
 		synctest.Test(t, func(t *testing.T) {
@@ -206,7 +206,7 @@ func TestMetadataDoesNotSortALongList(t *testing.T) {
 				if !slices.Equal(slices.Sorted(slices.Values(got)), created) || !slices.Equal(got, list()) {
 					t.Fatalf("got %v and %v, want one order of %v", got, list(), created)
 				}
-				if isShort := len(created)+internal < 5; slices.IsSorted(got) != isShort {
+				if len(got) > 1 && slices.IsSorted(got) {
 					t.Errorf("beside %d internal topics, the order is %v", internal, got)
 				}
 				if slices.Reverse(got); len(got) > 2 && slices.IsSorted(got) {

@@ -73,8 +73,8 @@ func TestEachRuleFailsItsOwnTopicOfAMetadataRequest(t *testing.T) {
 func TestAnErrorInTheListOfAllTopics(t *testing.T) {
 	for keys, want := range map[string]string{
 		"code=TOPIC_AUTHORIZATION_FAILED":              "",
-		"code=LEADER_NOT_AVAILABLE":                    "audit NONE 5/-1, orders NONE 5/-1 5/-1",
-		"code=TOPIC_AUTHORIZATION_FAILED topic=orders": "audit NONE 0/1, orders NONE 0/1 0/1", // the request does not name it
+		"code=LEADER_NOT_AVAILABLE":                    "orders NONE 5/-1 5/-1, audit NONE 5/-1",
+		"code=TOPIC_AUTHORIZATION_FAILED topic=orders": "orders NONE 0/1 0/1, audit NONE 0/1", // the request does not name it
 	} {
 		inShop(t, keys, func(s *shop, conn *rawConn) {
 			s.rule("error api=Metadata times=all " + keys)
