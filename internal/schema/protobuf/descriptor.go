@@ -3,6 +3,7 @@ package protobuf
 import (
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/bufbuild/protocompile/options"
@@ -48,8 +49,31 @@ func decodeDescriptor(text string) (*postedDescriptor, error) {
 	if err != nil {
 		return nil, err
 	}
+	keepIndexes(d.file.MessageType, d.file.Extension)
 	d.plainText = printer{Result: parser.ResultWithoutAST(d.file), legacy: true}.file()
 	return d, nil
+}
+
+// keepIndexes turns each group that precedes a message of its scope into an ordinary field, in all nested scopes too. The
+// records of a descriptor count a group's message in their indexes, but those of a text count only the keyword "message".
+// So the text must declare that message at its place, although it then cannot read the group's content. Source:
+// ProtobufSchema.toMessage, which does this with all groups.
+func keepIndexes(messages []*descriptorpb.DescriptorProto, fields []*descriptorpb.FieldDescriptorProto) {
+	groups := map[string]*descriptorpb.FieldDescriptorProto{}
+	for _, f := range fields {
+		if isGroup(f) {
+			groups[shortTypeOf(f)] = f
+		}
+	}
+	precedesMessage := false
+	for _, m := range slices.Backward(messages) {
+		if group := groups[m.GetName()]; group == nil {
+			precedesMessage = precedesMessage || !m.GetOptions().GetMapEntry()
+		} else if precedesMessage {
+			group.Type = descriptorpb.FieldDescriptorProto_TYPE_MESSAGE.Enum()
+		}
+		keepIndexes(m.NestedType, slices.Concat(m.Field, m.Extension))
+	}
 }
 
 // parse converts the descriptor to Protobuf text and parses that. A descriptor has only the numbers of custom options,
@@ -65,6 +89,7 @@ func (d *postedDescriptor) parse(references map[string]string) (_ *Schema, err e
 		if err := named.Unmarshal(d.data, file); err != nil {
 			return nil, fmt.Errorf("a custom option does not fit its definition: %w", err)
 		}
+		keepIndexes(file.MessageType, file.Extension)
 	}
 	full := d.plain
 	if text := (printer{Result: parser.ResultWithoutAST(file)}).file(); text != d.plainText {

@@ -191,7 +191,7 @@ func (p printer) nested(
 	byName map[string]*descriptorpb.DescriptorProto, f *descriptorpb.FieldDescriptorProto,
 ) *descriptorpb.DescriptorProto {
 	name := f.GetTypeName()
-	found := byName[name[strings.LastIndexByte(name, '.')+1:]]
+	found := byName[shortTypeOf(f)]
 	switch {
 	case isGroup(f):
 		delete(byName, found.GetName()) // a wrong descriptor can have it in many fields, which would multiply the text
@@ -202,6 +202,12 @@ func (p printer) nested(
 		return found
 	}
 	return nil
+}
+
+// shortTypeOf returns the name of the message or enum of f without its scope.
+func shortTypeOf(f *descriptorpb.FieldDescriptorProto) string {
+	name := f.GetTypeName()
+	return name[strings.LastIndexByte(name, '.')+1:]
 }
 
 func typeOf(f *descriptorpb.FieldDescriptorProto) string {

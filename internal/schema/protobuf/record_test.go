@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,6 +78,42 @@ func TestExtensionStaysAGroup(t *testing.T) {
 		if got, err := mustParse(t, text, nil).Encode([]byte(`{"[g]":{"n":5}}`)); err != nil || string(got) != "\x00\x0b\x08\x05\x0c" {
 			t.Errorf("%s: got %q, %v", text, got, err)
 		}
+	}
+}
+
+// A compiler puts the message of a group at the place of its field, and a serializer for descriptors counts it there.
+func TestAMessageAfterAGroupKeepsItsIndex(t *testing.T) {
+	const (
+		group    = "optional group Line = 1 { optional int32 n = 1; }"
+		messages = "message Refund { optional int32 cents = 1; } message Payment { optional int32 euros = 1; }"
+		option   = `import "confluent/meta.proto"; option (confluent.file_meta).doc = "a";`
+	)
+	for text, indexes := range map[string]string{
+		"message Order {" + group + messages + "}":                                    "\x04\x00\x02",
+		option + "message Order {" + group + messages + "}":                           "\x04\x00\x02",
+		"message Order { oneof o { group Line = 1 {} }" + messages + "}":              "\x04\x00\x02",
+		"extend Order {" + group + "}" + messages + "message Order { extensions 1; }": "\x02\x02",
+	} {
+		file := descriptorOf(t, mustParse(t, text, nil))
+		scope := file.MessageType
+		if len(scope) == 1 {
+			scope = scope[0].NestedType
+		}
+		copy(scope, slices.Concat(scope[len(scope)-1:], scope[:len(scope)-1])) // the group was last
+		posted := mustParse(t, inBase64(t, file), nil)
+		for _, stored := range []string{posted.Canonical(), posted.Normalized(), posted.LegacyText(false)} {
+			if got, err := mustParse(t, stored, nil).Decode([]byte(indexes + "\x08\x05")); err != nil || string(got) != `{"cents":5}` {
+				t.Errorf("got %s, %v with %s", got, err, stored)
+			}
+		}
+	}
+}
+
+func TestAGroupAfterAllMessagesStaysAGroup(t *testing.T) {
+	s := mustParse(t, "message M { message N {} optional group G = 1 { optional int32 n = 1; } map<int32, int32> m = 2; }", nil)
+	stored := mustParse(t, s.Formatted("serialized"), nil).Canonical()
+	if got, err := mustParse(t, stored, nil).Decode([]byte("\x00\x0b\x08\x05\x0c")); err != nil || string(got) != `{"m":{},"g":{"n":5}}` {
+		t.Errorf("got %s, %v with %s", got, err, stored)
 	}
 }
 
