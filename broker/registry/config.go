@@ -113,6 +113,9 @@ func putConfigOf(v *view, r *request) (any, []change, error) {
 	if err := r.decode(&sent); err != nil {
 		return nil, nil, err
 	}
+	if err := checkSupported(sent); err != nil {
+		return nil, nil, err
+	}
 	next, err := v.configs[s.String()].changed(sent)
 	if err != nil {
 		return nil, nil, err
@@ -125,7 +128,7 @@ func putConfigOf(v *view, r *request) (any, []change, error) {
 	}
 	if policy := next.CompatibilityPolicy; policy != nil {
 		*policy = strings.ToUpper(*policy)
-		if *policy != "STRICT" && *policy != "LENIENT" { // Confluent's registry could not read the record
+		if *policy != "STRICT" && *policy != lenientPolicy { // Confluent's registry could not read the record
 			next.CompatibilityPolicy = nil
 		}
 	}
@@ -136,6 +139,24 @@ func putConfigOf(v *view, r *request) (any, []change, error) {
 	resp.Level = nil
 	next.Subject = s.String()
 	return resp, []change{putConfig(s, next)}, nil
+}
+
+// lenientPolicy is the compatibility policy that only Confluent's registry implements.
+const lenientPolicy = "LENIENT"
+
+// checkSupported returns an error if a client turns on a setting that would have no effect. A stored one may stay, because
+// it must not keep clients from changing the others.
+func checkSupported(sent map[string]json.RawMessage) error {
+	requested, err := new(config).changed(sent)
+	switch {
+	case err != nil:
+		return err
+	case requested.ValidateFields != nil && *requested.ValidateFields:
+		return fail(codeOperationNotPermitted, "validateFields is not supported: leave it out, or set it to false")
+	case requested.CompatibilityPolicy != nil && strings.EqualFold(*requested.CompatibilityPolicy, lenientPolicy):
+		return fail(codeOperationNotPermitted, "the compatibilityPolicy LENIENT is not supported: leave it out, or set it to STRICT")
+	}
+	return nil
 }
 
 // changed returns a copy of c, which may be nil, with the JSON fields in sent applied. Rule sets are left unchanged.
