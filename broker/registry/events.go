@@ -24,10 +24,6 @@ func (g *Registry) report(r *http.Request, refusal *apiError) {
 	if refusal == nil && r.Method != http.MethodPost || hasGivenUp || r.UserAgent() == library.Own {
 		return
 	}
-	b, ok := g.broker().(eventBroker)
-	if !ok || b.Events() == nil {
-		return
-	}
 	e, wish := describe(r)
 	switch {
 	case refusal != nil:
@@ -41,7 +37,14 @@ func (g *Registry) report(r *http.Request, refusal *apiError) {
 	default:
 		return
 	}
-	b.Events().Sink(b.NodeID()).Add(&e)
+	g.emit(&e)
+}
+
+// emit records e, if a broker is running that records events.
+func (g *Registry) emit(e *event.Event) {
+	if b, ok := g.broker().(eventBroker); ok {
+		b.Events().Sink(b.NodeID()).Add(e)
+	}
 }
 
 // describe returns an event with the client, the resource and the action of r, and a phrase for r.

@@ -86,6 +86,8 @@ func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, s *sl
 type response struct {
 	body []byte // nil if there is no content
 	list []listedVersion
+
+	dropsRules bool // the request had a rule set, which is not stored
 }
 
 // encodeResponse converts a handler's result into a response: JSON, the unquoted text of a schema, or no content for

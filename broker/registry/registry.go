@@ -12,7 +12,7 @@ package registry
 //	config.go    settings of subjects and contexts; mode.go has the modes
 //
 // large.go limits the memory for bodies and responses. highest_ids.go keeps the ids of deleted schemas from being reused.
-// events.go reports refusals and registrations, for the account of a failed test.
+// events.go reports refusals and registrations, for the account of a failed test. rules.go warns of dropped rule sets.
 //
 // Package schema implements Avro, JSON Schema and Protobuf. Package store shares the topic among registries.
 
@@ -79,9 +79,12 @@ func (g *Registry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	largeSlot := &slot{semaphore: g.large}
 	defer largeSlot.release()
 	resp, err := g.serve(w, r, kind != "", largeSlot)
-	if err == nil {
+	switch {
+	case err == nil && resp.dropsRules:
+		g.reportDroppedRules(r)
+	case err == nil:
 		g.report(r, nil)
-	} else {
+	default:
 		apiErr := errorOf(err)
 		g.report(r, apiErr)
 		if apiErr.status() == http.StatusUnauthorized {
@@ -208,6 +211,7 @@ func (v *view) decide(ctx context.Context, to *route, req *request) (resp respon
 		records = append(records, record)
 	}
 	resp, err = encodeResponse(result)
+	resp.dropsRules = to.changes() && hasRuleSet(req.body)
 	return resp, records, err
 }
 

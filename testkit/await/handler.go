@@ -2,6 +2,7 @@ package await
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -50,6 +52,7 @@ type handler struct {
 	slots  chan struct{} // a semaphore for concurrent waits
 	held   atomic.Int64  // bytes of records
 	added  atomic.Int64  // bytes that count toward collectInterval
+	noted  atomic.Uint64 // the number of the newest event that noteRuleSets has seen
 }
 
 // Handler returns an HTTP handler for the following requests. Each takes ?timeout=30s, which is also the default. reach
@@ -102,6 +105,9 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 			},
 		}
 		response, err := h.wait(r, c, wait)
+		if err == nil && r.FormValue("members") == "" { // a test can make the notes of a wait for members fail it
+			h.noteRuleSets(c)
+		}
 		w.Header().Set("Content-Type", "application/json")
 		records, isRecords := response.([]*kgo.Record)
 		switch {
@@ -116,6 +122,22 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 			return
 		}
 		_ = json.NewEncoder(w).Encode(response) // the client has gone if this fails
+	}
+}
+
+// noteRuleSets gives a note for each subject whose rule set the schema registry has dropped since the last call.
+func (h *handler) noteRuleSets(c *Cluster) {
+	seen := h.noted.Load()
+	dropped := h.events.Aside(event.RuleSetDropped, seen)
+	if len(dropped) == 0 || !h.noted.CompareAndSwap(seen, dropped[len(dropped)-1].N) {
+		return // another request gives the notes
+	}
+	given := map[string]bool{}
+	for _, e := range dropped {
+		if !given[e.Resource] {
+			given[e.Resource] = true
+			c.notef("%s: the schema registry %s", cmp.Or(strings.Replace(e.Resource, ":", " ", 1), "all subjects"), e.Reason)
+		}
 	}
 }
 
