@@ -58,7 +58,7 @@ func (b *Broker) ownAddress(conn *protocol.Conn) (host string, port int32) {
 	return b.override(host, port)
 }
 
-// certifiedHost returns host, or the configured host of the named listener if its certificate is valid only for that.
+// certifiedHost returns the host that the named listener advertises in place of host; see certname.Advertised.
 func (b *Broker) certifiedHost(listener, host string) string {
 	at := slices.IndexFunc(b.plan.Listen, func(l settings.Listener) bool { return l.Name == listener })
 	if at < 0 {

@@ -36,8 +36,7 @@ func (p *Proxy) dialerFor(client net.Conn) (dialFunc, error) {
 	return p.config.DialAs(nil), nil
 }
 
-// certifiedHost returns host, or the configured host of the listener for the broker id if the proxy's certificate is valid
-// only for that.
+// certifiedHost returns the host that the listener for the broker id advertises in place of host; see certname.Advertised.
 func (p *Proxy) certifiedHost(id int32, host string) string {
 	if p.config.TLS == nil || len(p.config.TLS.Certificates) == 0 {
 		return host

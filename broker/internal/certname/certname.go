@@ -27,19 +27,22 @@ func dnsNames(certificate *x509.Certificate) []string {
 }
 
 // Advertised returns the host that a listener with the configured host listening should advertise instead of dialed, at
-// which a client has reached it. That is dialed, unless certificate is valid only for the host that Kafka would advertise.
-// certificate is nil for a listener without TLS.
+// which a client has reached it. certificate is nil for a listener without TLS, which advertises dialed. With TLS, it is
+// listening, as on Kafka, so that a certificate is checked for the same host there and here. On all interfaces, it is
+// dialed, unless certificate is valid only for the machine's name, which Kafka would advertise.
 //
 // TLS does not show which name the client has dialed, because Java sends no server name for a host
 // without a dot.
 func Advertised(certificate *x509.Certificate, listening, dialed string) string {
-	if certificate == nil || Covers(certificate, dialed) {
+	switch {
+	case certificate == nil:
+		return dialed
+	case listening != "" && !net.ParseIP(listening).IsUnspecified():
+		return listening
+	case Covers(certificate, dialed):
 		return dialed
 	}
-	names := []string{listening}
-	if listening == "" || net.ParseIP(listening).IsUnspecified() {
-		names = machineNames(certificate)
-	}
+	names := machineNames(certificate)
 	if at := slices.IndexFunc(names, func(name string) bool { return Covers(certificate, name) }); at >= 0 {
 		return names[at]
 	}

@@ -39,15 +39,17 @@ func TestAdvertised(t *testing.T) {
 	}
 	for _, c := range []struct{ commonName, hosts, listening, dialed, want string }{
 		{"broker", "localhost", "localhost", "127.0.0.1", "localhost"},
-		{"broker", "localhost 127.0.0.1", "localhost", "127.0.0.1", "127.0.0.1"},
+		{"broker", "localhost 127.0.0.1", "localhost", "127.0.0.1", "localhost"},
 		{"broker", "localhost 127.0.0.1", "localhost", "::1", "localhost"},
-		{"broker", "127.0.0.1", "localhost", "127.0.0.1", "127.0.0.1"},
+		{"broker", "127.0.0.1", "localhost", "127.0.0.1", "localhost"}, // it fails on Kafka too
+		{"broker", "127.0.0.1", "127.0.0.1", "127.0.0.1", "127.0.0.1"},
 		{"broker", "localhost", "127.0.0.1", "127.0.0.1", "127.0.0.1"}, // it fails on Kafka too
 		{"broker", "kafka.test", "kafka.test", "10.1.2.3", "kafka.test"},
 		{"broker", "*.kafka.test", "one.kafka.test", "10.1.2.3", "one.kafka.test"},
-		{"broker", "other.test", "kafka.test", "10.1.2.3", "10.1.2.3"},
+		{"broker", "10.1.2.3", "kafka.test", "10.1.2.3", "kafka.test"},
 		{"localhost", "", "localhost", "127.0.0.1", "localhost"},
-		{"localhost", "other.test", "localhost", "127.0.0.1", "127.0.0.1"},
+		{machine, "", "", "10.1.2.3", machine},
+		{machine, "other.test", "", "10.1.2.3", "10.1.2.3"},
 		{"broker", machine, "", "10.1.2.3", machine},
 		{"broker", machine + ".kafka.test", "::", "10.1.2.3", machine + ".kafka.test"},
 		{"broker", machine + "2.kafka.test", "", "10.1.2.3", "10.1.2.3"},

@@ -111,8 +111,8 @@ func (p Plan) VoterAddresses() map[int32]string {
 }
 
 // NodeAddress returns the address that this node advertises to other nodes: its entry among the voters, else its
-// advertised controller listener, else the address bound. If certificate is not nil and is valid only for the listener's
-// host, that host replaces the one of bound.
+// advertised controller listener, else the address bound. If certificate is not nil, certname.Advertised
+// replaces the host of bound.
 func (p Plan) NodeAddress(self int32, bound net.Addr, certificate *x509.Certificate) string {
 	if at := slices.IndexFunc(p.Voters, func(v Voter) bool { return v.ID == self }); at >= 0 {
 		return p.Voters[at].Address

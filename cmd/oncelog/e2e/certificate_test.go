@@ -82,30 +82,40 @@ func advertisedHosts(t *testing.T, bootstrap string, secure *tls.Config) (hosts 
 	return slices.Compact(hosts)
 }
 
-// A listener on localhost advertises the host for which its certificate is valid, however it runs.
-func TestAdvertisedHostIsInTheCertificate(t *testing.T) {
+// As on Kafka, a TLS listener on localhost advertises that name, however it runs, and whatever its certificate names.
+func TestATLSListenerAdvertisesItsOwnHost(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		commonName string
 		hosts      []string
-		want       string
 	}{
-		"name":        {"broker", []string{"localhost"}, "localhost"},
-		"address":     {"broker", []string{"127.0.0.1"}, "127.0.0.1"},
-		"common-name": {"localhost", nil, "localhost"},
+		"name":        {"broker", []string{"localhost"}},
+		"address":     {"broker", []string{"127.0.0.1"}},
+		"common-name": {"localhost", nil},
 	} {
 		server, ca := certificateFiles(t, c.commonName, c.hosts)
 		for setupName, setup := range listenerSetups {
 			t.Run(name+"/"+setupName, func(t *testing.T) {
-				bootstrap := startWithCertificate(t, setup, server, ca, c.want)
-				if got := advertisedHosts(t, bootstrap, &tls.Config{InsecureSkipVerify: true}); !slices.Equal(got, []string{c.want}) {
-					t.Fatalf("the brokers advertise %v, want %s", got, c.want)
+				bootstrap := startWithCertificate(t, setup, server, ca, "localhost")
+				byAddress := strings.ReplaceAll(bootstrap, "localhost", "127.0.0.1")
+				if got := advertisedHosts(t, byAddress, &tls.Config{InsecureSkipVerify: true}); !slices.Equal(got, []string{"localhost"}) {
+					t.Fatalf("the brokers advertise %v, want localhost", got)
 				}
-				if c.hosts != nil {
+				if name == "name" {
 					writeAndReadWithTLS(t, "-b", bootstrap, "--tls-ca", ca)
 				}
 			})
 		}
+	}
+}
+
+func TestACertificateForTheAddressDoesNotFitLocalhost(t *testing.T) {
+	t.Parallel()
+	server, ca := certificateFiles(t, "broker", []string{"127.0.0.1"})
+	bootstrap := startWithCertificate(t, "serve", server, ca, "127.0.0.1")
+	code, _, problem := execute(t, "", "topic", "create", "orders", "-b", bootstrap, "--tls-ca", ca)
+	if code == 0 || !strings.Contains(problem, "localhost") || !strings.Contains(problem, "give the broker a certificate for this name") {
+		t.Errorf("exit code %d: %s", code, problem)
 	}
 }
 
