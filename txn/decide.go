@@ -26,7 +26,7 @@ type moveReason string
 
 const (
 	whyFirst    moveReason = "its first producer began"
-	whyAnew     moveReason = "another instance began"
+	whyAnew     moveReason = "another client took over the id"
 	whyBump     moveReason = "its producer asked for a new epoch"
 	whyRepeated moveReason = "its producer asked again: the response was lost"
 	whyAdded    moveReason = "its producer writes there"

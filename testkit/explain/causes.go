@@ -15,6 +15,7 @@ type Cause string
 const (
 	// Causes of rejected requests in a transaction.
 	NewerInstance  Cause = "fenced by a newer instance"
+	EndedByCommand Cause = "fenced by an oncelog command"
 	TimedOut       Cause = "timeout"
 	EndedByRule    Cause = "a fault rule ended the transaction"
 	FencedByRule   Cause = "a fault rule fenced the producer"
@@ -105,6 +106,10 @@ var meanings = map[Cause]meaning{
 	NewerInstance: {
 		do:    "close this producer: the newer instance has its id. If both must run, give each its own transactional.id",
 		means: "A newer instance has started with the same transactional id, so the broker no longer accepts writes from the older one.",
+	},
+	EndedByCommand: {
+		do:    "create a new producer, and repeat the aborted transaction",
+		means: "A command such as oncelog txn abort has aborted the transaction and fenced its producer.",
 	},
 	TimedOut: {
 		do: "commit sooner or raise transaction.timeout.ms. Abort the transaction and repeat it. " +

@@ -38,6 +38,9 @@ func explainFence(h *history.History, f *history.Fence) (cause Cause, fault *his
 		if fault = cmp.Or(repeatedBy(f.Event), abandonedStart(h, f)); fault != nil {
 			return FencedByRule, fault
 		}
+		if f.Client == commandClientID && !h.StartsProducer(f) { // unlike oncelog produce --txn
+			return EndedByCommand, nil
+		}
 	case TimedOut:
 		if fault = cmp.Or(strayBegin(h, f.Transaction), diagnosis.TransactionBlocker(h, f)); fault != nil {
 			return TimedOutByRule, fault

@@ -18,7 +18,7 @@ import (
 // provenRejections lists the causes of rejections that need the history. Those that the error alone proves have a final verdict.
 var provenRejections = []Cause{
 	MissingPermission, ForbiddenByACL, CoordinatorsOwn, SimilarName, ImpossibleName,
-	NewerInstance, TimedOut, ExpiredID, ReusedID, NoMajority, verdicts[kerr.NotEnoughReplicas].cause,
+	NewerInstance, EndedByCommand, TimedOut, ExpiredID, ReusedID, NoMajority, verdicts[kerr.NotEnoughReplicas].cause,
 }
 
 // isProven reports whether a failed test prints x above the account, with its cause and its advice.

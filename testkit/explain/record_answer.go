@@ -138,6 +138,9 @@ func (n *recordNarrator) fenced(decision *history.Event) string {
 	case cause.isOfRule():
 		n.advise(cause.Do())
 		return ", because a fault rule ended it"
+	case cause == EndedByCommand:
+		n.advise(fenceAdvice(cause))
+		return ", because a command such as oncelog txn abort ended it"
 	case decision.API == kmsg.InitProducerID.Int16():
 		n.advise(ownID)
 		return fmt.Sprintf(", because %s started with the same transactional id", decision.Who())

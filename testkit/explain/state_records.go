@@ -88,7 +88,7 @@ func reasonOf(e *event.Event, last, now, later *txn.Transaction) (fences bool) {
 		case now.LastProducerEpoch != txn.NoProducerEpoch:
 			setReason(kmsg.InitProducerID, "its producer asked for a new epoch")
 		default:
-			setReason(kmsg.InitProducerID, "another instance began, or its producer asked for a new epoch")
+			setReason(kmsg.InitProducerID, "another client took over the id, or its producer asked for a new epoch")
 			return true
 		}
 	case txn.Ongoing:
@@ -116,10 +116,10 @@ func reasonOfAbort(e *event.Event, last, now, later *txn.Transaction) (fences bo
 		e.Reason = "the transaction was open for longer than its timeout"
 		return true
 	case bumped && later != nil && later.State == txn.Empty:
-		e.API, e.Reason = kmsg.InitProducerID.Int16(), "another instance began, or its producer aborted before one did"
+		e.API, e.Reason = kmsg.InitProducerID.Int16(), "another client took over the id, or its producer aborted before one did"
 		return true
 	case bumped && later == nil:
-		e.API, e.Reason = kmsg.EndTxn.Int16(), "its producer aborted, or another instance is beginning"
+		e.API, e.Reason = kmsg.EndTxn.Int16(), "its producer aborted, or another client is taking over the id"
 		return false
 	}
 	e.API, e.Reason = kmsg.EndTxn.Int16(), "its producer aborted"

@@ -1,7 +1,10 @@
 package explain_test
 
 import (
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +44,35 @@ func TestAFenceIsExplained(t *testing.T) {
 			t.Errorf("%+v", found)
 		}
 	})
+}
+
+// oncelog txn abort sends the first request of a new producer, and does not repeat it. oncelog produce --txn does.
+func TestAnAbortByACommandIsNoNewerInstance(t *testing.T) {
+	for _, want := range []explain.Cause{explain.EndedByCommand, explain.NewerInstance} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, 1, nil)
+			p := s.init("app", "pay")
+			s.must(s.send(p))
+			if _, err := s.initOnce("oncelog", "pay"); !errors.Is(err, kerr.ConcurrentTransactions) {
+				t.Fatalf("the abort: %v", err)
+			}
+			time.Sleep(time.Second)
+			if want == explain.NewerInstance {
+				s.init("oncelog", "pay")
+			} else if s.send(p.then(1)) == nil {
+				t.Fatal("the producer is not fenced")
+			}
+			found := explain.Newest(s.events(), nil, every, 5)
+			if len(found) != 1 || found[0].Cause != want {
+				t.Fatalf("want %s, got %+v", want, found)
+			}
+			text := textOf(t, found...) + fmt.Sprintf("%+v", s.ask(0, true))
+			namesOne := strings.Contains(text, "instance") || strings.Contains(text, "started with")
+			if namesOne != (want == explain.NewerInstance) {
+				t.Errorf("want %s, got:\n%s", want, text)
+			}
+		})
+	}
 }
 
 // Newest attributes an aborted transaction to a fault injection rule instead of a timeout if an event shows that the

@@ -48,6 +48,14 @@ func (h *History) findFences() {
 	}
 }
 
+// StartsProducer reports whether the connection that has caused f got a producer epoch afterwards. The request that aborts
+// a transaction gets none, so a new producer repeats it.
+func (h *History) StartsProducer(f *Fence) bool {
+	return !f.Interrupted || slices.ContainsFunc(After(h.producers[f.TransactionalID].transitions, f.Event), func(e *Event) bool {
+		return e.State == txn.Empty.String() && e.Connection() == f.Connection()
+	})
+}
+
 // forcedBy returns the newest of the forcing events that came after the last change of the fenced transaction, and before the
 // next transaction, and prefers a fault rule. A fault is reported after its effect, so it can follow the fence.
 func (p *producer) forcedBy(f *Fence, forcing []*Event) *Event {
