@@ -73,6 +73,9 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 		case one.Result != history.Dropped:
 		case one.fate == fateMissing:
 			x := aboutBatch(Lost, NeverArrived, one.Event, one.Event)
+			if one.TransactionalID != "" && !one.hasCommittedEpoch(a.history) {
+				x.Problem, x.Do = Unknown, ifNotRepeated
+			}
 			if a.mayStillRetry(one.Attempt) {
 				x.Do = ifStillRetrying + x.Do
 			}
@@ -90,6 +93,14 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 // isMistaken reports whether the broker took the batch for a retry, although it was none.
 func (a *attempt) isMistaken() bool {
 	return a.Result == history.TakenForRetry && a.fate == fateMissing
+}
+
+const ifNotRepeated = "check that the program has repeated this work: the events show no commit of its transaction"
+
+// hasCommittedEpoch reports whether a transaction with the batch's producer epoch is committed. Otherwise the program may
+// have aborted, and repeated the work with other records.
+func (a *attempt) hasCommittedEpoch(h *history.History) bool {
+	return slices.ContainsFunc(h.Transactions, func(t *history.Transaction) bool { return t.Committed && t.Begin.SameEpoch(a.Event) })
 }
 
 // isUncommitted reports whether the batch was sent for a transaction that is open or aborted. No

@@ -54,13 +54,13 @@ func TestADroppedWriteOfAnUncommittedTransactionIsNoLoss(t *testing.T) {
 
 func TestADroppedWriteOfATransactionCanBeALoss(t *testing.T) {
 	for name, c := range map[string]struct {
-		isFirst, commit bool
-		lostUnderTV1    bool
+		isFirst, commit    bool
+		underTV1, underTV2 explain.Problem
 	}{
-		"committed":                {false, true, true},
-		"committed, first request": {true, true, true},
+		"committed":                {false, true, explain.Lost, explain.Lost},
+		"committed, first request": {true, true, explain.Lost, explain.Lost},
 		// Under TV2, the coordinator has never heard of this transaction, so no other entry can be about its input.
-		"given up, first request": {true, false, false},
+		"aborted, first request": {true, false, "", explain.Unknown},
 	} {
 		underBothProtocols(t, name, func(t *testing.T, tv1 bool) {
 			s := newStage(t, 1, keepForever)
@@ -83,9 +83,12 @@ func TestADroppedWriteOfATransactionCanBeALoss(t *testing.T) {
 			s.must(s.end(p, c.commit))
 			time.Sleep(time.Second)
 			found, _ := s.why()
-			isLoss := func(x explain.Explanation) bool { return x.Problem == explain.Lost && x.Cause == explain.NeverArrived }
-			if want := c.lostUnderTV1 || !tv1; slices.ContainsFunc(found, isLoss) != want {
-				t.Errorf("want a loss: %t, got:\n%s", want, textOf(t, found...))
+			var got explain.Problem
+			if at := slices.IndexFunc(found, func(x explain.Explanation) bool { return x.Cause == explain.NeverArrived }); at >= 0 {
+				got = found[at].Problem
+			}
+			if want := map[bool]explain.Problem{true: c.underTV1, false: c.underTV2}[tv1]; got != want {
+				t.Errorf("want %q, got:\n%s", want, textOf(t, found...))
 			}
 		})
 	}
