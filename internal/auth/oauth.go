@@ -35,11 +35,11 @@ func newOAuthBearer(s Settings, read ReadFile, fetch Fetch) (func() Exchange, er
 }
 
 // tokenCheck returns the function that validates OAuth tokens under the settings s: against the JWKS endpoint, or
-// without a signature. Kafka accepts unsigned tokens by default; here that must be configured explicitly.
+// without a signature. Kafka accepts unsigned tokens by default; here a setting must ask for them.
 func tokenCheck(s Settings, read ReadFile, fetch Fetch) (func(context.Context, string) (*Identity, error), error) {
 	keys := s.forMechanism(OAuthBearer, "sasl.oauthbearer.jwks.endpoint.url")
 	switch {
-	case shortClass(s.forMechanism(OAuthBearer, handlerClass)) == unsignedTokens:
+	case shortClass(s.forMechanism(OAuthBearer, handlerClass)) == unsignedTokens, asksForUnsigned(s):
 		return newUnsecured(s)
 	case keys == "":
 		return nil, fmt.Errorf("set sasl.oauthbearer.jwks.endpoint.url to the keys that sign the tokens. To accept tokens without a signature, for tests, set %soauthbearer.%s=org.apache.kafka.common.security.oauthbearer.internals.unsecured.%s", s.prefix, handlerClass, unsignedTokens)

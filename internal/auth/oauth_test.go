@@ -322,6 +322,36 @@ func TestUnsignedTokensNeedASetting(t *testing.T) {
 	}
 }
 
+func TestAnUnsecuredOptionAllowsUnsignedTokensUnlessSignedOnesAreConfigured(t *testing.T) {
+	const module = oauthModule + ` required unsecuredLoginStringClaim_sub="admin";`
+	unsigned, err := NewSASL(ForClient(map[string]string{"sasl.jaas.config": module}), []string{OAuthBearer}, nil, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	who, err := logInWith(t, unsigned, unsignedToken("alice", time.Now()))
+	if err != nil || who.Name != "alice" || !unsigned.UnsignedByOption {
+		t.Errorf("%+v, %v; it reports the option: %t", who, err, unsigned.UnsignedByOption)
+	}
+	noKeys := func(context.Context, *url.URL, *tls.Config) ([]byte, error) {
+		return nil, errors.New("there are no keys")
+	}
+	for name, value := range map[string]string{
+		"sasl.jaas.config":                   oauthModule + ` required clientId="admin";`,
+		"sasl.oauthbearer.jwks.endpoint.url": "file:///keys.json",
+		"sasl.oauthbearer.expected.issuer":   "issuer",
+		"sasl.oauthbearer.expected.audience": "kafka",
+		"sasl.server.callback.handler.class": "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+	} {
+		values := map[string]string{"sasl.jaas.config": module}
+		values[name] = value
+		for _, earlier := range []*SASL{nil, unsigned} {
+			if s, err := ReloadSASL(earlier, ForClient(values), []string{OAuthBearer}, nil, nil, noKeys); err == nil || len(s.Mechanisms) > 0 {
+				t.Errorf("with %s, it offers %v: %v", name, s.Mechanisms, err)
+			}
+		}
+	}
+}
+
 // OAUTHBEARER accepts an unsigned token only if it has the required scopes and a valid issue time, and otherwise
 // responds as Kafka's OAuthBearerUnsecuredValidatorCallbackHandler does.
 func TestUnsignedTokensAreChecked(t *testing.T) {

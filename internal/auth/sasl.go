@@ -44,9 +44,12 @@ func (r *Refusal) Error() string { return r.Text }
 type SASL struct {
 	Mechanisms []string // in the order of the settings
 	MaxReceive int32    // maximum size in bytes of a request before the login
-	begin      map[string]func() Exchange
-	lifetimes  map[string]time.Duration
-	users      Users
+	// UnsignedByOption is set if OAUTHBEARER accepts unsigned tokens only because of an option of its login module.
+	UnsignedByOption bool
+
+	begin     map[string]func() Exchange
+	lifetimes map[string]time.Duration
+	users     Users
 }
 
 // Users returns a user's SCRAM credential for a mechanism, and reports whether the user exists. For an unknown user it
@@ -65,7 +68,7 @@ func NewSASL(s Settings, enabled []string, users Users, read ReadFile, fetch Fet
 
 // ReloadSASL is like NewSASL for a listener whose earlier configuration may be nil. A mechanism with
 // invalid settings keeps its earlier configuration, because a file may be missing only for a while.
-// It is left out if it had none, or if it now lacks an issuer.
+// It is left out if it had none, if it now lacks an issuer, or if an option had made it accept unsigned tokens.
 func ReloadSASL(earlier *SASL, s Settings, enabled []string, users Users, read ReadFile, fetch Fetch) (*SASL, error) {
 	if earlier == nil {
 		earlier = new(SASL)
@@ -84,7 +87,8 @@ func ReloadSASL(earlier *SASL, s Settings, enabled []string, users Users, read R
 		begin, err := newMechanism(s, name, users, read, fetch)
 		if err != nil {
 			all = append(all, fmt.Errorf("SASL mechanism %s: %w", name, err))
-			if begin = earlier.begin[name]; begin == nil || errors.Is(err, errNoIssuer) {
+			begin = earlier.begin[name]
+			if begin == nil || errors.Is(err, errNoIssuer) || name == OAuthBearer && earlier.UnsignedByOption {
 				continue
 			}
 		}
@@ -98,6 +102,7 @@ func ReloadSASL(earlier *SASL, s Settings, enabled []string, users Users, read R
 		}
 		offered.lifetimes[name] = lifetime
 	}
+	offered.UnsignedByOption = offered.begin[OAuthBearer] != nil && asksForUnsigned(s)
 	if len(offered.Mechanisms) == 0 && len(all) == 0 {
 		all = append(all, errors.New("sasl.enabled.mechanisms is empty"))
 	}

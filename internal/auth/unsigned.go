@@ -7,10 +7,25 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 )
+
+// asksForUnsigned reports whether an option of the login module, such as unsecuredLoginStringClaim_sub, is the only setting
+// about tokens. Any setting for signed ones outweighs it.
+func asksForUnsigned(s Settings) bool {
+	forSigned := []string{
+		handlerClass, "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience",
+	}
+	if slices.ContainsFunc(forSigned, func(name string) bool { return s.forMechanism(OAuthBearer, name) != "" }) {
+		return false
+	}
+	options, err := jaasOptions(s, OAuthBearer) // checkModules reports the error
+	isUnsecured := func(name string) bool { return strings.HasPrefix(name, "unsecured") }
+	return err == nil && slices.ContainsFunc(slices.Collect(maps.Keys(options)), isUnsecured)
+}
 
 // newUnsecured returns a function that validates unsigned tokens, for tests: it checks their subject, times and
 // required scopes. Source: OAuthBearerUnsecuredValidatorCallbackHandler.

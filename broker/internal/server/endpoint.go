@@ -56,6 +56,7 @@ func (es *Endpoints) Open(listeners []settings.Listener, s *settings.Broker) err
 		if err := errors.Join(es.LoadCertificates(e, s), es.loadLogins(e, s)); err != nil {
 			return err
 		}
+		es.warnOfUnsignedTokens(e, nil)
 		es.Add(e)
 	}
 	return nil
@@ -182,10 +183,21 @@ func (es *Endpoints) Reload(s *settings.Broker) {
 		if err := es.LoadCertificates(e, s); err != nil {
 			es.Logger.Warn("the new settings of a listener cannot be used; the earlier ones stay in use", "listener", e.Name, "error", err)
 		}
+		earlier := e.sasl.Load()
 		if err := es.loadLogins(e, s); err != nil {
 			es.Logger.Warn("some settings for the logins of a listener cannot be used; the others apply",
 				"listener", e.Name, "offered", e.Mechanisms(), "error", err)
 		}
+		es.warnOfUnsignedTokens(e, earlier)
+	}
+}
+
+// warnOfUnsignedTokens logs a warning if an option has made e accept unsigned tokens since its configuration was earlier,
+// which may be nil.
+func (es *Endpoints) warnOfUnsignedTokens(e *Endpoint, earlier *auth.SASL) {
+	if now := e.sasl.Load(); now != nil && now.UnsignedByOption && (earlier == nil || !earlier.UnsignedByOption) {
+		es.Logger.Warn("anybody can log in as any user, because an option of sasl.jaas.config asks for unsigned tokens; "+
+			"outside tests, set sasl.oauthbearer.jwks.endpoint.url", "listener", e.Name)
 	}
 }
 
