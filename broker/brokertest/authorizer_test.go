@@ -197,6 +197,17 @@ func TestACLsAreKept(t *testing.T) {
 	})
 }
 
+func TestOlderAuthorizerClassesDenyToo(t *testing.T) {
+	for _, class := range []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := brokertest.Start(t, brokertest.Options{Properties: map[string]string{"authorizer.class.name": class}})
+			if _, err := kadm.NewClient(newClient(t, s)).CreateTopic(t.Context(), 1, 1, nil, "t"); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+				t.Errorf("%s: got %v, want TOPIC_AUTHORIZATION_FAILED", class, err)
+			}
+		})
+	}
+}
+
 // Invalid authorizer settings prevent the start, with an error that shows the correct value.
 func TestWrongAuthorizerSettingsStopTheStart(t *testing.T) {
 	for _, wrong := range []struct{ name, value, want string }{

@@ -113,7 +113,10 @@ func (s *Broker) SelectsByRack() bool {
 }
 
 // authorizerClasses lists the Kafka authorizer classes whose rules this broker implements.
-var authorizerClasses = []string{"org.apache.kafka.metadata.authorizer.StandardAuthorizer", "kafka.security.authorizer.AclAuthorizer"}
+var authorizerClasses = []string{
+	"org.apache.kafka.metadata.authorizer.StandardAuthorizer", "kafka.security.authorizer.AclAuthorizer",
+	"kafka.security.auth.SimpleAclAuthorizer",
+}
 
 // knownAuthorizer validates authorizer.class.name, which must be empty or one of authorizerClasses.
 func knownAuthorizer(v any) error {
