@@ -25,16 +25,8 @@ const commandReferenceHead = "# Commands and flags\n\n" +
 	"A subcommand also takes the flags of the command above it: those of `oncelog topic list` include those of `oncelog topic`.\n" +
 	"If commands share many flags, only the first one describes them.\n" +
 	"Most commands also work with other Kafka-compatible brokers: pass `-b host:port`.\n" +
-	"Commands that print lists or reports accept `-o json`.\n" + `
-| exit code | meaning |
-|---|---|
-| 0 | success |
-| 1 | failed or rejected |
-| 2 | wrong usage or configuration |
-| 3 | no broker reached |
-| 4 | some checks could not be done, and the others found no error |
-| 130 | interrupted |
-
+	"Commands that print lists or reports accept `-o json`.\n" +
+	"The guide also has the [exit codes](../guides/commands.md#exit-codes).\n" + `
 | command | what it does |
 |---|---|
 `

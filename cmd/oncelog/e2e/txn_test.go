@@ -42,6 +42,7 @@ func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 			want string
 		}{
 			{"txn find-hanging", cli.ExitOK, "0 of 1 open transactions hang"},
+			{"txn find-hanging --max-transaction-timeout 1ns", cli.ExitFailed, "1 of 1 open transactions hang"},
 			{"txn abort orders:0 --start-offset " + strings.TrimSpace(cli.Cells(s.Held[0].First)[0]), cli.ExitFailed,
 				"does not hang: it belongs to pay"},
 			{"txn abort orders:0 --start-offset 999", cli.ExitFailed, "open ones begin at "},

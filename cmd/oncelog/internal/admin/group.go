@@ -70,7 +70,6 @@ The list needs the console of an oncelog broker.`,
 			}
 			return unlessEmpty(d.rows, d.missing, func() error {
 				err := printLags(a, d.rows)
-				printNotes(a, d.notes)
 				if err == nil && a.Format != "json" {
 					printDiagnoses(ctx, a, &consoles, d.groups)
 				}
@@ -86,8 +85,7 @@ The list needs the console of an oncelog broker.`,
 type describedGroups struct {
 	groups  []string // those that a coordinator has described
 	rows    []LagRow
-	notes   []string // on the ends of logs that are not known
-	missing error    // why groups, or offsets of share groups, are not known
+	missing error // why groups, offsets of share groups or ends of logs are not known
 }
 
 func describeGroups(ctx context.Context, a *cli.App, client *kgo.Client, groups []string) (d describedGroups, err error) {
@@ -118,7 +116,7 @@ func describeGroups(ctx context.Context, a *cli.App, client *kgo.Client, groups 
 	if d.missing != nil {
 		d.missing = withLeaders(ctx, admin, d.missing, append(topics, leaders.Groups, shareStateTopic)...)
 	} else if err := unknownEnds(ctx, admin, lags, topics); err != nil {
-		d.notes = []string{fmt.Sprintf("The end and the lag of some partitions are not known: %v.", err)}
+		d.missing = fmt.Errorf("the end and the lag of some partitions are not known: %w", err)
 	}
 	return d, nil
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -43,19 +44,19 @@ no commits, and ? that its lag is not known.`,
 			groups, err = admin.ListGroups(ctx)
 			return err
 		}
-		return coordinatorList{"groups", leaders.Groups}.read(ctx, a, admin, list, func() error {
-			if _, onTerminal := a.Out.(*cli.Terminal); !cmd.Flags().Changed("lag") {
-				withLag = onTerminal && a.Format == "table"
-			}
-			if !withLag {
-				return printGroups(a, groups, nil)
-			}
-			lags := map[string]console.GroupOverview{}
-			if err := surveyGroups(ctx, a, lags); err != nil {
-				fmt.Fprintf(a.Err, "the lag is not known: %s\n", phrase.Printable(err.Error()))
-			}
-			return printGroups(a, groups, lags)
-		})
+		var lags map[string]console.GroupOverview
+		show, missing := coordinatorList{"groups", leaders.Groups}.read(ctx, admin, list, func() error { return printGroups(a, groups, lags) })
+		if _, onTerminal := a.Out.(*cli.Terminal); !cmd.Flags().Changed("lag") {
+			withLag = onTerminal && a.Format == "table"
+		}
+		if show == nil || !withLag {
+			return show, missing
+		}
+		lags = map[string]console.GroupOverview{}
+		if err := surveyGroups(ctx, a, lags); err != nil {
+			return show, errors.Join(missing, fmt.Errorf("the lag is not known: %w", err))
+		}
+		return show, errors.Join(missing, unknownLags(ctx, admin, groups, lags))
 	})
 	cmd.Flags().BoolVar(&withLag, "lag", false, "add the lag, which a table on a terminal has anyway")
 	return cmd
@@ -77,6 +78,25 @@ func surveyGroups(ctx context.Context, a *cli.App, into map[string]console.Group
 		into[g.Name] = g
 	}
 	return nil
+}
+
+// unknownLags returns an error that names the groups whose lag is not known, or nil if there are none.
+func unknownLags(ctx context.Context, admin *kadm.Client, groups kadm.ListedGroups, lags map[string]console.GroupOverview) error {
+	var unknown, topics []string
+	for _, name := range groups.Groups() {
+		if g, surveyed := lags[name]; !surveyed || g.Progress == "unknown" {
+			unknown = append(unknown, name)
+			for _, p := range g.Offsets {
+				topics = append(topics, p.Topic)
+			}
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	const shown = 3
+	return errors.Join(fmt.Errorf("the lag of %s is not known; see oncelog group describe", phrase.FirstOf(unknown, shown)),
+		leaders.Check(ctx, admin, topics...))
 }
 
 // printGroups prints the groups, with their lag unless lags is nil.

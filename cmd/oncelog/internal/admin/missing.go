@@ -36,9 +36,9 @@ type coordinatorList struct {
 	topic string // in which the coordinators store them
 }
 
-// read calls list, and returns the results of a cli.PartialRead with show. A partition of l.topic without a leader gets
-// a note, and only a broker that does not respond is an error.
-func (l coordinatorList) read(ctx context.Context, a *cli.App, admin *kadm.Client, list, show func() error) (func() error, error) {
+// read calls list, and returns the results of a cli.PartialRead with show. The list is incomplete if a partition of
+// l.topic has no leader, or a broker does not respond.
+func (l coordinatorList) read(ctx context.Context, admin *kadm.Client, list, show func() error) (func() error, error) {
 	missing := leaders.Check(ctx, admin, l.topic) // first, because a leader that is elected later may not be in the list
 	if missing != nil && !errors.As(missing, new(leaders.MissingError)) {
 		return nil, missing
@@ -48,10 +48,7 @@ func (l coordinatorList) read(ctx context.Context, a *cli.App, admin *kadm.Clien
 	case err == nil && missing == nil:
 		return show, nil
 	case err == nil:
-		return func() error {
-			defer printNotes(a, []string{fmt.Sprintf("Some %s may be missing: %v.", l.what, missing)})
-			return show()
-		}, nil
+		return show, fmt.Errorf("some %s may be missing: %w", l.what, missing)
 	case !isPartial(err):
 		return nil, err
 	case missing != nil:

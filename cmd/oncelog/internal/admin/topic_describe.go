@@ -34,7 +34,7 @@ func topicDescribe(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "describe TOPIC...", Short: "Show partitions, leaders and offsets",
 		Long: `Show partitions, leaders and offsets. A dash means that a value is not known. If a
-partition has no leader, the command shows the others, and exits with 1.`,
+partition has no leader, the command shows the others, and exits with 4.`,
 		RunE: a.ReadPartly(func(ctx context.Context, client *kgo.Client, names []string) (func() error, error) {
 			topics, err := a.AdminOf(client).ListTopicsWithInternal(ctx, names...)
 			if err != nil {

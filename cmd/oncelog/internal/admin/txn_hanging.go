@@ -28,7 +28,9 @@ func txnFindHanging(a *cli.App) *cobra.Command {
 		Short: "Find transactions that block readers forever",
 		Long: `Find transactions that block read_committed consumers forever: no coordinator
 has them, or they are open for longer than the cluster allows. Without arguments, the
-command searches all partitions. It works with any broker.`,
+command searches all partitions. It works with any broker.
+
+Exit code 1: a transaction hangs. Exit code 4: not all transactions were checked.`,
 		Example: "  oncelog txn find-hanging\n  oncelog txn find-hanging orders payments:3 -b kafka:9092",
 		RunE: a.ReadPartly(func(ctx context.Context, client *kgo.Client, args []string) (func() error, error) {
 			return findHanging(ctx, a, a.AdminOf(client), args, longest)
@@ -72,12 +74,12 @@ func printHanging(a *cli.App, open []explain.OpenTransaction, longest time.Durat
 		return err
 	}
 	fmt.Fprintf(a.Err, "%d of %d open transactions hang\n", len(found), len(open))
-	if len(found) > 0 {
-		t := found[0]
-		fmt.Fprintf(a.Err, "  end one with: oncelog txn abort %s\n",
-			shell.Argument(fmt.Sprintf("%s:%d", t.Topic, t.Partition), "--start-offset", fmt.Sprint(t.FirstOffset)))
+	if len(found) == 0 {
+		return nil
 	}
-	return nil
+	t := found[0]
+	return cli.Failed(cli.ExitFailed, "a hanging transaction blocks consumers; end it with: oncelog txn abort %s",
+		shell.Argument(fmt.Sprintf("%s:%d", t.Topic, t.Partition), "--start-offset", fmt.Sprint(t.FirstOffset)))
 }
 
 // namedPartitions returns the partitions that the arguments name as TOPIC or TOPIC:PARTITION. Without arguments, it

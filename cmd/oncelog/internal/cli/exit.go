@@ -24,10 +24,10 @@ import (
 // Exit codes, the same for every command.
 const (
 	ExitOK          = 0
-	ExitFailed      = 1 // the request was rejected, or a check failed
+	ExitFailed      = 1 // the request was rejected, or a check found a harm
 	ExitUsage       = 2 // the command line or a configuration is wrong
 	ExitUnreachable = 3 // no broker responded in time
-	ExitIncomplete  = 4 // some checks could not be evaluated
+	ExitIncomplete  = 4 // a verdict or a list is incomplete
 	ExitInterrupted = 130
 )
 

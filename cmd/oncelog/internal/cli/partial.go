@@ -19,7 +19,7 @@ import (
 type PartialRead func(ctx context.Context, client *kgo.Client, args []string) (show func() error, err error)
 
 // ReadPartly returns a cobra RunE function that retries read after transient errors. If a part is still missing in the
-// end, the command prints the rest, and fails with the reason.
+// end, the command prints the rest, and fails with the reason and ExitIncomplete.
 func (a *App) ReadPartly(read PartialRead) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := a.ChooseBootstrap(cmd.Context()); err != nil {
@@ -57,10 +57,7 @@ func (a *App) retryTime(key int16) time.Duration {
 func (a *App) retryPartly(ctx context.Context, read func(isRetry bool) (show func() error, err error)) error {
 	show, err := read(false)
 	failed := time.Now()
-	isFinal := func() bool {
-		isMissing := errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.CoordinatorNotAvailable)
-		return !IsTransient(err) || isMissing && time.Since(failed) >= a.electionTime()
-	}
+	isFinal := func() bool { return !IsTransient(err) || lacksLeader(err) && time.Since(failed) >= a.electionTime() }
 	for !isFinal() && sleep.For(ctx, retryPause) {
 		nextShow, next := read(true)
 		saysLess := ctx.Err() != nil || IsTransient(next) && nextShow == nil && show != nil
@@ -71,10 +68,16 @@ func (a *App) retryPartly(ctx context.Context, read func(isRetry bool) (show fun
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err()
 	}
-	if show != nil {
-		if err := show(); err != nil {
-			return err
-		}
+	if err != nil && (show != nil || lacksLeader(err)) {
+		err = &exitError{ExitIncomplete, requestError{err}}
 	}
-	return err
+	if show == nil {
+		return err
+	}
+	return errors.Join(show(), err) // a harm that show reports decides the exit code
+}
+
+// lacksLeader reports whether err is caused by a missing leader or coordinator.
+func lacksLeader(err error) bool {
+	return errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.CoordinatorNotAvailable)
 }

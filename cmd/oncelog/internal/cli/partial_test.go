@@ -38,6 +38,9 @@ func TestRetryPartly(t *testing.T) {
 			if took := time.Since(began); took != test.takes || errors.Is(err, test.err) != test.fails || shown != 1 {
 				t.Errorf("%s: %v after %v, shown %d times", name, err, took, shown)
 			}
+			if test.fails && ExitCode(t.Context(), err) != ExitIncomplete {
+				t.Errorf("%s: exit code %d, want %d", name, ExitCode(t.Context(), err), ExitIncomplete)
+			}
 		})
 	}
 }
