@@ -38,7 +38,7 @@ for _ in $(seq 50); do grep -q ErrorMessage "$scratch/wire" && break; sleep 0.1;
 grep -oE '"ErrorMessage":"[^"]*"' "$scratch/wire" >"$scratch/message" || true
 has "the wire: its answer" 'batch of [0-9]+ bytes, limit 1000' "$scratch/message"
 
-$O why --console "${console#http://}" -b "$B" -n 100 >"$scratch/why"
+$O why --console "${console#http://}" -b "$B" -n 100 >"$scratch/why" || test $? = 4 # a gap elsewhere does not matter
 has "oncelog why: franz-go's record" 'reason +batch of [0-9]+ bytes, limit 1000' "$scratch/why"
 has "oncelog why: the batch that Java's lacks" 'the missing batch, sequence 1 by Produce of producer-1 .*, was rejected: MESSAGE_TOO_LARGE' "$scratch/why"
 test "$failures" = 0 || { echo "$failures failed; the broker said:"; tail -20 "$scratch/broker.log"; exit 1; }

@@ -30,7 +30,11 @@ func TestTheChecksLeaveAQuietBroker(t *testing.T) {
 			}
 			code, out, errOut = execute(t, "", "why", "-b", p.Bootstrap)
 			isOneLine := strings.Count(out, "\n") == 1 && strings.Contains(out, "Use --client "+client+" to see them")
-			if code != cli.ExitOK || !isOneLine || strings.Contains(errOut, "rejected") {
+			want := cli.ExitOK
+			if strings.Contains(errOut, "  unknown ") { // a load can overflow the broker's events
+				want = cli.ExitIncomplete
+			}
+			if code != want || !isOneLine || strings.Contains(errOut, "rejected") {
 				t.Errorf("why: exit %d, want only the line about --client:\n%s%s", code, errOut, out)
 			}
 			if _, out, _ = execute(t, "", "why", "--client", client, "-b", p.Bootstrap); !strings.Contains(out, "  cause ") {

@@ -146,11 +146,11 @@ var leaderlessCases = []struct {
 	{"txn find-hanging", 4, []string{`^0 of 1 open`, `not all transactions were checked: .* no leader`}, ""},
 	{"txn find-hanging orders:GOOD", 4, []string{`^0 of 1 open`, `__transaction_state-\d has no leader`}, "no coordinator has it"},
 	{"txn abort orders:GOOD --start-offset 2", 1, []string{`__transaction_state-\d has no leader`}, "aborted"},
-	{"why", 0, []string{
+	{"why", 4, []string{
 		`orders-BAD takes no records`, `some groups is not known: __consumer_offsets-\d has no leader`,
 		`group KEPTGROUP is not known: orders-BAD has no leader`, `oldest open transaction that is known is that of KEPTID`,
 	}, "shard errors|no coordinator knows"},
-	{"why --group LOSTGROUP", 0, []string{`group LOSTGROUP has no coordinator`}, "does not exist"},
+	{"why --group LOSTGROUP", 4, []string{`group LOSTGROUP has no coordinator`}, "does not exist"},
 }
 
 func TestToolsShowTheRestWithoutALeader(t *testing.T) {

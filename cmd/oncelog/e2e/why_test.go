@@ -31,7 +31,7 @@ func TestWhyARecordWasRefused(t *testing.T) {
 		{"why --group mail -o json -b " + p.Bootstrap, cli.ExitOK, "[]\n", "group mail does not exist; these exist: billing\n"},
 		{"why --topic other -b " + p.Bootstrap, cli.ExitOK, "", "topic other does not exist; these exist: orders\n"},
 		{"why -b " + silent.Bootstrap, cli.ExitUnreachable, "", "oncelog.events"},
-		{"why -b " + p.Bootstrap + " --console " + silent.Bootstrap + "," + page, cli.ExitOK, "limit 1000", silent.Bootstrap},
+		{"why -b " + p.Bootstrap + " --console " + silent.Bootstrap + "," + page, cli.ExitIncomplete, "limit 1000", silent.Bootstrap},
 	} {
 		args := strings.Fields(test.args)
 		if !strings.Contains(test.args, silent.Bootstrap) {
@@ -104,9 +104,21 @@ func TestWhyNamesItsGapsInEachFormat(t *testing.T) {
 		}
 	}
 	for _, format := range [][]string{nil, {"-o", "json"}} {
-		_, _, talk := execute(t, "", append([]string{"why", "-b", p.Bootstrap}, format...)...)
-		if !strings.Contains(talk, "the events do not cover all writes") {
-			t.Errorf("%q: %s", format, talk)
+		code, _, talk := execute(t, "", append([]string{"why", "-b", p.Bootstrap}, format...)...)
+		if code != cli.ExitIncomplete || !strings.Contains(talk, "the events do not cover all writes") {
+			t.Errorf("%q: exit %d, %s", format, code, talk)
+		}
+	}
+}
+
+func TestTheOmittedErrorsOfACheckerAreNoGap(t *testing.T) {
+	t.Parallel()
+	dev := newChanger(t)
+	dev.run("", "conformance", "run", "--traces", "", "txn/zombie/3")
+	for _, format := range []string{"table", "json"} {
+		code, out, talk := execute(t, "", "why", "-o", format, "-b", dev.Bootstrap)
+		if code != cli.ExitOK || !strings.Contains(out+talk, "Use --client oncelog-conformance") {
+			t.Errorf("%s: exit %d, %s%s", format, code, out, talk)
 		}
 	}
 }

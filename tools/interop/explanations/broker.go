@@ -16,6 +16,9 @@ import (
 
 const topic = "orders"
 
+// exitIncomplete is the exit code of oncelog why if it could not check everything.
+const exitIncomplete = 4
+
 // start starts the cell's broker, with the topic.
 func (s *scene) start(partitions int32, flags ...string) {
 	server, err := harness.StartBrokers(*program, append([]string{"--topic", fmt.Sprint(topic, ":", partitions)}, flags...)...)
@@ -29,6 +32,9 @@ func (s *scene) oncelog(args ...string) (out []byte, notes string) {
 	cmd := exec.CommandContext(s.Ctx, *program, append(args, "-b", s.Server.Bootstrap)...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
+	if args[0] == "why" && cmd.ProcessState.ExitCode() == exitIncomplete {
+		err = nil // the notes name the gaps
+	}
 	line := "oncelog " + strings.Join(args, " ")
 	must(line+" "+stderr.String(), err)
 	s.Note("$ %s\n%s%s", line, out, &stderr)

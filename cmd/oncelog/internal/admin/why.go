@@ -50,7 +50,9 @@ what that group is waiting for.
 
 The command reads the events of oncelog brokers. oncelog dev keeps them; oncelog serve
 keeps them with the setting oncelog.events. One record is explained without them too,
-by what the log shows.`,
+by what the log shows.
+
+Exit code 4: not everything could be checked. Problems do not change the exit code.`,
 		Example: "  oncelog why\n  oncelog why orders:0@6\n  oncelog why --topic orders -n 1\n  oncelog why --txid pay-1 -o json",
 		Args:    cli.AtMostOne("TOPIC:PARTITION@OFFSET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -156,7 +158,22 @@ func (f *whyFlags) printJSON(ctx context.Context, a *cli.App, client *kgo.Client
 			fmt.Fprintln(a.Err, missing)
 		}
 	}
-	return cmp.Or(a.PrintJSON(found), unchecked)
+	gaps := slices.DeleteFunc(unknown, func(note string) bool { return strings.HasPrefix(note, omissionPrefix) })
+	return cmp.Or(a.PrintJSON(found), incomplete(gaps, unchecked))
+}
+
+// omissionPrefix begins the note on the deliberate errors of checkers, which were checked, but are not listed.
+const omissionPrefix = "Not shown: "
+
+// incomplete returns an error with cli.ExitIncomplete if there are gaps, which have been printed, or err is not nil.
+func incomplete(gaps []string, err error) error {
+	switch {
+	case err != nil:
+		return cli.Failed(cli.ExitIncomplete, "not everything could be checked: %w", firstCause(err))
+	case len(gaps) > 0:
+		return cli.Failed(cli.ExitIncomplete, "not everything could be checked, so problems may be missing")
+	}
+	return nil
 }
 
 // printText prints the worst problems and what groups are waiting for, and on standard error what was checked.
@@ -177,7 +194,7 @@ func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client
 		notes = f.nothingFound(summary)
 	}
 	printNotes(a, notes)
-	return cmp.Or(summary.Write(a.Out, f.limit), unchecked)
+	return cmp.Or(summary.Write(a.Out, f.limit), incomplete(summary.Unknown, unchecked))
 }
 
 // printNotes prints each note as one line on standard error.
