@@ -115,7 +115,7 @@ func (c *illCluster) awaitNoLeader() {
 	for _, other := range strings.Split(c.Bootstrap, ",")[1:] {
 		var status admin.ClusterStatus
 		one := &process{Bootstrap: other}
-		untilLed(c.T, one, &status, func() bool {
+		untilExit(c.T, one, cli.ExitFailed, &status, func() bool {
 			return len(status.Leaderless) == 3 && len(status.Brokers) == 3 && status.Brokers[0].Fenced
 		}, "cluster", "status")
 	}
@@ -131,6 +131,7 @@ var leaderlessCases = []struct {
 	{"topic describe orders", 4, []string{`^orders BAD - - \[1\] \[\] - - -$`, `^orders GOOD [23] .* 0 2 4$`, `orders-BAD has no leader`}, ""},
 	{"topic describe orders -o json", 4, []string{`"partition":BAD,"leader":-1,[^}]*"high_watermark":-1`, `"high_watermark":4`}, ""},
 	{"topic list", 0, []string{`^orders 3 1 `}, ""},
+	{"cluster status", 1, []string{`^without leader: 3 `, `^oncelog: .*; start or reconnect `}, ""},
 	{"group describe KEPTGROUP", 4, []string{` orders BAD [12] - - `, ` orders GOOD [12] 4 [23] `, `not known: orders-BAD has no leader`}, ""},
 	{"group describe KEPTGROUP -o json", 4, []string{`"partition":BAD,[^}]*"end_offset":-1,"lag":-1`, `orders-BAD has no leader`}, ""},
 	{"group describe LOSTGROUP", 4, []string{`describe LOSTGROUP: `, `__consumer_offsets-\d has no leader`}, "^GROUP"},

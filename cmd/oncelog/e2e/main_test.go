@@ -215,12 +215,18 @@ func execute(t *testing.T, stdin string, args ...string) (code int, out, errOut 
 // and ok returns true. It fails the test on timeout.
 func untilLed(t *testing.T, p *process, into any, ok func() bool, args ...string) {
 	t.Helper()
+	untilExit(t, p, cli.ExitOK, into, ok, args...)
+}
+
+// untilExit is like untilLed for a command that must exit with want.
+func untilExit(t *testing.T, p *process, want int, into any, ok func() bool, args ...string) {
+	t.Helper()
 	args = append(args, "-o", "json", "-b", p.Bootstrap)
 	var code int
 	var out, errOut string
 	for began := time.Now(); time.Since(began) < hangs; {
 		code, out, errOut = execute(t, "", args...)
-		if code == cli.ExitOK && json.Unmarshal([]byte(out), into) == nil && ok() {
+		if code == want && json.Unmarshal([]byte(out), into) == nil && ok() {
 			return
 		}
 	}

@@ -38,8 +38,8 @@ func TestTwoReplicasAndLostMajoritiesAreReported(t *testing.T) {
 		}
 	}
 	checkMentions(t, p.Bootstrap, "cluster kill 3", "3", true)
-	untilLed(t, p, &status, needs("pairs", "broker 3"), "cluster", "status")
-	checkMentions(t, p.Bootstrap, "cluster status", "; start or reconnect broker 3\n", true)
+	untilExit(t, p, cli.ExitFailed, &status, needs("pairs", "broker 3"), "cluster", "status", "--timeout", "6s")
+	wantExit(t, cli.ExitFailed, "); start or reconnect broker 3\n", "cluster", "status", "--timeout", "6s", "-b", p.Bootstrap)
 	checkMentions(t, p.Bootstrap, "cluster kill 2", "2", true) // the last broker lists the others again
 	_, out, errOut := execute(t, "", "cluster", "status", "-o", "json", "-b", p.Bootstrap)
 	for began := time.Now(); json.Unmarshal([]byte(out), &status) != nil || !needs("safe", "1 of the brokers 2 and 3")(); {

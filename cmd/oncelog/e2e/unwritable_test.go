@@ -60,5 +60,5 @@ func TestDevStartsWithAPartitionWithoutLeader(t *testing.T) {
 	if !strings.Contains(strings.Join(p.Warnings, "\n"), "--election-type unclean") {
 		t.Errorf("the warnings %q do not name the way out", p.Warnings)
 	}
-	checkMentions(t, p.Bootstrap, "cluster status", "without leader: 2", true)
+	wantExit(t, cli.ExitFailed, "without leader: 2", "cluster", "status", "-b", p.Bootstrap)
 }

@@ -67,6 +67,7 @@ type ClusterStatus struct {
 	TwoReplicas     []string          `json:"two_replicas,omitempty"`
 
 	replicas map[int32]int // number of replicas by broker
+	refused  error         // of a request that a broker offers, but has rejected
 }
 
 // statusOf summarizes the metadata: the leaders and replicas of each broker, in order of id, and the partitions that
@@ -154,25 +155,26 @@ func (s *ClusterStatus) addQuorum(state kmsg.DescribeQuorumResponseTopicPartitio
 // status tries another broker, because a paused broker still accepts connections.
 const statusRequests = 10
 
-// electionShare is the part of --timeout for which status waits for a leader of the metadata.
+// electionShare is the part of --timeout for which status waits for an election.
 const electionShare = 3
 
 func clusterStatusCommand(a *cli.App) *cobra.Command {
 	show := func(ctx context.Context, client *kgo.Client, _ []string) error {
-		status, err := fetchStatus(ctx, client, a.Client.Timeout/electionShare)
+		election := a.Client.Timeout / electionShare
+		status, err := settledStatus(ctx, election, func() (ClusterStatus, error) { return fetchStatus(ctx, client, election) })
 		if err != nil {
 			return err
 		}
-		if err := printStatus(a, status); err != nil || status.NoMajority == "" {
-			return err
-		}
-		return cli.Failed(cli.ExitFailed, "the metadata has no majority: %s", status.NoMajority)
+		return cmp.Or(printStatus(a, status), status.verdict())
 	}
 	return &cobra.Command{
 		Use: "status", Short: "Show brokers, and partitions without leader or replicas",
 		Long: `Show the brokers, and the partitions without a leader or with replicas that are behind.
+The command waits a third of --timeout for an election that is under way.
 
-Exit code 1: the metadata has no majority of its voters, so the cluster cannot change it.`,
+Exit code 1: a partition has no leader or no majority, or the metadata has no majority.
+Exit code 4: a broker that is not fenced did not respond, or rejected a request.
+Replicas that are behind do not change the exit code.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.ReadWithClient(show, kgo.RequestTimeoutOverhead(max(a.Client.Timeout/statusRequests, time.Second)))(cmd, args)
 		},
@@ -207,6 +209,8 @@ func fetchStatus(ctx context.Context, client *kgo.Client, election time.Duration
 		status.Quorum = unknown.Error()
 		if isWithoutLeader(unknown) {
 			status.NoMajority = "no broker reaches a leader of it; start or reconnect the other brokers"
+		} else if errors.As(unknown, new(*kerr.Error)) && !errors.Is(unknown, kerr.UnsupportedVersion) {
+			status.refused = fmt.Errorf("describe the quorum: %w", unknown)
 		}
 		return status, nil
 	}
