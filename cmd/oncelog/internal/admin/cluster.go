@@ -65,6 +65,9 @@ type ClusterStatus struct {
 	// WithoutMajority and TwoReplicas, which lists topics, are set only for a cluster of oncelog.
 	WithoutMajority []explain.Stopped `json:"without_majority,omitempty"`
 	TwoReplicas     []string          `json:"two_replicas,omitempty"`
+	// TooFewReplicas lists the internal topics that have fewer replicas than they would get now, and Reassignment adds those.
+	TooFewReplicas []shortTopic  `json:"too_few_replicas,omitempty"`
+	Reassignment   *reassignment `json:"reassignment,omitempty"`
 
 	replicas map[int32]int // number of replicas by broker
 	refused  error         // of a request that a broker offers, but has rejected
@@ -159,23 +162,28 @@ const statusRequests = 10
 const electionShare = 3
 
 func clusterStatusCommand(a *cli.App) *cobra.Command {
+	var access []string // the connection flags of Kafka's tools
 	show := func(ctx context.Context, client *kgo.Client, _ []string) error {
 		election := a.Client.Timeout / electionShare
 		status, err := settledStatus(ctx, election, func() (ClusterStatus, error) { return fetchStatus(ctx, client, election) })
 		if err != nil {
 			return err
 		}
-		return cmp.Or(printStatus(a, status), status.verdict())
+		return cmp.Or(printStatus(a, status, access), status.verdict())
 	}
 	return &cobra.Command{
 		Use: "status", Short: "Show brokers, and partitions without leader or replicas",
 		Long: `Show the brokers, and the partitions without a leader or with replicas that are behind.
-The command waits a third of --timeout for an election that is under way.
+Name each internal topic that has fewer replicas than it would get now, with the commands
+that add them. The command waits a third of --timeout for an election that is under way.
 
 Exit code 1: a partition has no leader or no majority, or the metadata has no majority.
 Exit code 4: a broker that is not fenced did not respond, or rejected a request.
-Replicas that are behind do not change the exit code.`,
+Replicas that are behind or too few do not change the exit code.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if file := cmd.Flag("command-config").Value.String(); file != "" {
+				access = []string{"--command-config", file}
+			}
 			return a.ReadWithClient(show, kgo.RequestTimeoutOverhead(max(a.Client.Timeout/statusRequests, time.Second)))(cmd, args)
 		},
 	}
@@ -205,6 +213,10 @@ func fetchStatus(ctx context.Context, client *kgo.Client, election time.Duration
 	} else if ctx.Err() != nil {
 		return status, ctx.Err()
 	}
+	if at := slices.IndexFunc(meta.Brokers, func(b kadm.BrokerDetail) bool { return !slices.Contains(silent, b.NodeID) }); at >= 0 {
+		id := meta.Brokers[at].NodeID
+		status.refused = status.addShortTopics(meta.Topics, func() (map[string]int, error) { return readFactors(ctx, client, id) })
+	}
 	if unknown != nil {
 		status.Quorum = unknown.Error()
 		if isWithoutLeader(unknown) {
@@ -222,7 +234,8 @@ func fetchStatus(ctx context.Context, client *kgo.Client, election time.Duration
 // silentState is the STATE of a broker that is not fenced, but did not respond to this command.
 const silentState = "no response"
 
-func printStatus(a *cli.App, s ClusterStatus) error {
+// printStatus prints s. access has the flags with which Kafka's tools log in.
+func printStatus(a *cli.App, s ClusterStatus, access []string) error {
 	var rows [][]string
 	for _, b := range s.Brokers {
 		role, state, lag := b.Quorum, "", fmt.Sprint(b.Lag)
@@ -242,8 +255,9 @@ func printStatus(a *cli.App, s ClusterStatus) error {
 	if err := a.Print(s, []string{"BROKER", "ADDRESS", "LEADS", "REPLICAS", "ROLE", "LAG", "STATE"}, rows); err != nil || a.Format == "json" {
 		return err
 	}
-	_, err := fmt.Fprintf(a.Out, "\ncluster %s, %d partitions\nwithout leader: %s\nunder-replicated: %s\n%s",
-		s.ClusterID, s.Partitions, someOf(s.Leaderless), someOf(s.UnderReplicated), s.majorityLines())
+	access = append([]string{"--bootstrap-server", strings.Join(a.Client.Brokers, ",")}, access...)
+	_, err := fmt.Fprintf(a.Out, "\ncluster %s, %d partitions\nwithout leader: %s\nunder-replicated: %s\n%s%s",
+		s.ClusterID, s.Partitions, someOf(s.Leaderless), someOf(s.UnderReplicated), s.majorityLines(), s.shortTopicLines(a.Args, access))
 	if err == nil && len(s.Silent) > 0 {
 		_, err = fmt.Fprintf(a.Out, "brokers %v did not respond or returned an error, so their partitions count as under-replicated\n", s.Silent)
 	}

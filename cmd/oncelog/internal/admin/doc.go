@@ -20,6 +20,7 @@
 //	cluster.go             oncelog cluster, with status
 //	cluster_leaders.go     checks the status against what each broker reports
 //	cluster_quorum.go      finds out whether the metadata has a majority
+//	cluster_replicas.go    finds the internal topics with too few replicas
 //	cluster_verdict.go     waits for an election, and chooses the exit code of the status
 //	cluster_add.go         cluster add
 //	cluster_remove.go      cluster remove
