@@ -28,7 +28,9 @@ a new instance of the client would: this raises the epoch and fences the produce
 
 With --start-offset, abort a hanging transaction on one partition, as find-hanging lists
 it. The command writes the missing marker (WriteTxnMarkers). It refuses to do so if a
-coordinator has the transaction.`,
+coordinator has the transaction.
+
+Exit code 4: the broker does not report the abort, so the transaction may be committed.`,
 		Example: "  oncelog txn abort pay-1\n  oncelog txn abort orders:0 --start-offset 118",
 		Args:    cli.Exactly("ID|TOPIC:PARTITION"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -1,9 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -38,9 +38,8 @@ func abortByFence(ctx context.Context, a *cli.App, client *kgo.Client, before ka
 			"so it may be committed; the state is now %s", before.TxnID, after.State), err)
 	}
 	// Some brokers abort the transaction and begin the next epoch in one step.
-	fmt.Fprintf(a.Err, "the broker does not report an abort; on Apache Kafka, this means that the transaction of %s had already ended, "+
-		"and may be committed\n", before.TxnID)
-	return printEnded(a, after)
+	return cmp.Or(printEnded(a, after), cli.Failed(cli.ExitIncomplete, "the broker does not report an abort; on Apache Kafka, this means "+
+		"that the transaction of %s had already ended, and may be committed; read its records to find out", before.TxnID))
 }
 
 // fence sends InitProducerId for the transactional id, as a new producer instance would, which aborts its open transaction.
