@@ -79,13 +79,16 @@ func RequestFailed(format string, args ...any) error {
 }
 
 // Report prints err, if any, on standard error with advice on connection problems, and returns the exit code for it. It
-// prints nothing for an interrupt, apart from an error of NotSaved.
+// prints nothing for an interrupt, apart from an error of NotSaved and a processes.StopError.
 func (a *App) Report(ctx context.Context, err error) int {
 	if err == nil {
 		return ExitOK
 	}
 	code := ExitCode(ctx, err)
 	if code == ExitInterrupted {
+		if stop, ok := errors.AsType[processes.StopError](err); ok {
+			err = NotSaved(stop)
+		}
 		if unsaved, ok := errors.AsType[unsavedError](err); ok {
 			fmt.Fprintf(a.Err, "oncelog: %s\n", phrase.PrintableLines(unsaved.Error()))
 			return ExitFailed

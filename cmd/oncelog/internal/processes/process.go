@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
@@ -38,6 +39,7 @@ type running struct {
 	ready   chan int64     // receives its responses to waitReady
 	done    chan struct{}  // closed when it has exited
 	paused  bool
+	killed  atomic.Bool // on purpose; on Windows, its exit code is that of a failure
 }
 
 func (r *running) over() bool {
@@ -136,6 +138,7 @@ func (p *process) kill() error {
 	if err != nil {
 		return err
 	}
+	r.killed.Store(true)
 	if err := r.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("kill broker %d: %w", p.ID, err)
 	}
@@ -147,7 +150,7 @@ func (p *process) kill() error {
 const stopTime = 40 * time.Second
 
 // stop closes the standard input of the process, because Windows has no SIGTERM, and waits until it has exited. After
-// stopTime, it kills the process and returns an error.
+// stopTime, it kills the process. It returns a StopError then, or if the broker has failed to shut down.
 func (p *process) stop() error {
 	r, err := p.running()
 	if err != nil {
@@ -161,10 +164,34 @@ func (p *process) stop() error {
 	}
 	select {
 	case <-r.done:
-		return nil
+		return p.failure()
 	case <-time.After(stopTime):
-		return errors.Join(fmt.Errorf("broker %d did not stop within %v and was killed", p.ID, stopTime), p.kill())
+		return errors.Join(StopError{fmt.Errorf("broker %d did not stop within %v and was killed", p.ID, stopTime)}, p.kill())
 	}
+}
+
+// A StopError reports that a broker did not shut down cleanly, so it may not have saved its data.
+type StopError struct{ error }
+
+// exitInterrupted is the exit code of a broker after Ctrl-C, which a terminal sends to it too.
+const exitInterrupted = 130
+
+// failure returns a StopError if the newest process has served, and has then exited with an error. Being killed is no error.
+func (p *process) failure() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.now == nil || !p.now.over() || p.now.killed.Load() {
+		return nil
+	}
+	select {
+	case <-p.now.serving:
+	default:
+		return nil // awaitServing reports a failed start
+	}
+	if state := p.now.cmd.ProcessState; state.ExitCode() > 0 && state.ExitCode() != exitInterrupted {
+		return StopError{fmt.Errorf("broker %d did not stop cleanly (%s); see its log above", p.ID, state)}
+	}
+	return nil
 }
 
 // pause suspends the process with SIGSTOP. It does nothing if the process is already paused.

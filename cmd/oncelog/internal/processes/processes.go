@@ -145,7 +145,9 @@ func (p *Brokers) Close() error {
 	err := p.mesh.Heal()
 	var closing errgroup.Group
 	for _, one := range p.list() {
-		if !p.Ended(one.ID) {
+		if p.Ended(one.ID) { // a signal to the whole process group may have stopped it
+			closing.Go(one.failure)
+		} else {
 			closing.Go(one.stop)
 		}
 	}
