@@ -7,38 +7,66 @@ import (
 	"github.com/oncelog/oncelog/internal/lazy"
 )
 
-// compareWithBaseline revises the verdict of r by the result of the same case in an earlier report, which may be nil,
-// and marks the checks that differed there in the same way. A case that the earlier run did not check keeps its verdict.
+// compareWithBaseline revises r by the result of the same case in an earlier report, which may be nil.
 func (r *Result) compareWithBaseline(baseline *Report) {
 	if baseline == nil || r.targetDied() {
 		return
 	}
-	i := slices.IndexFunc(baseline.Results, func(e Result) bool { return e.ID == r.ID && e.Verdict != Skip && e.Verdict != Planned })
-	if i < 0 {
+	var earlier Result
+	if i := slices.IndexFunc(baseline.Results, func(e Result) bool { return e.ID == r.ID }); i >= 0 {
+		earlier = baseline.Results[i]
+	}
+	r.compareWith(earlier)
+}
+
+// compareWith revises the verdict of r by an earlier result of the same case, and marks the checks that differed there in
+// the same way. A case that the earlier run did not check keeps its verdict.
+func (r *Result) compareWith(earlier Result) {
+	if !earlier.Checked() {
 		if r.Verdict == Fail {
 			r.Reason = "the earlier report did not check this case"
 		}
 		return
 	}
-	if r.skippedForNoData() && baseline.Results[i].sawItsRule() {
+	if r.skippedForNoData() && earlier.sawItsRule() {
 		r.Verdict = Fail
 		r.Checks = append(r.Checks, Check{What: dataCheck, Want: "the suite's topics and offsets", Got: "none", WrongRecords: true})
 	}
-	earlier := baseline.Results[i].Checks
-	markKnown(r.Checks, earlier)
+	markKnown(r.Checks, earlier.Checks)
+	failed := r.Verdict == Fail || r.Verdict == ExpectedFail
 	switch fresh := slices.IndexFunc(r.Checks, Check.newlyDiffers); {
-	case baseline.Results[i].Verdict == Note && r.LostRecordsSince(baseline.Results[i]): // a stored note can cover wrong records
+	case failed && hasWrongRecords(r.Checks) && earlier.Verdict == Note && earlier.sawItsRule(): // a stored note can cover them
 		r.Reason = "the earlier report has only a note, which excuses no wrong records"
 		for j, c := range r.Checks {
 			r.Checks[j].Known = c.Known && !c.WrongRecords
 		}
 	case fresh >= 0:
 		r.Verdict, r.Reason = Fail, "newly differs since the earlier report: "+r.Checks[fresh].What
-	case r.Verdict == Fail:
+	case r.Verdict == Fail && earlier.Verdict != Pass && earlier.Verdict != UnexpectedPass:
 		r.Verdict, r.Reason = ExpectedFail, "differs as in the earlier report"
-	case r.Verdict == Pass && slices.ContainsFunc(earlier, func(c Check) bool { return !c.OK }):
+	case r.Verdict == Pass && slices.ContainsFunc(earlier.Checks, func(c Check) bool { return !c.OK }):
 		r.Reason = "differed in the earlier report; replace that report, or it allows the difference to return"
+	case r.Verdict == Skip:
+		r.CheckedBefore = true
 	}
+}
+
+// Since returns r as a run would have judged it whose Config.Baseline has earlier, a result of the same case. The verdict
+// is Fail if r is worse. The zero Result stands for a case that a report lacks.
+func (r Result) Since(earlier Result) Result {
+	r.Checks, r.CheckedBefore = slices.Clone(r.Checks), false
+	switch r.Verdict { // without the expectations of its own run
+	case ExpectedFail:
+		r.Verdict = Fail
+	case "", Planned:
+		r.Verdict = Skip
+	}
+	if !slices.ContainsFunc(earlier.Checks, func(c Check) bool { return c.What == dataCheck }) {
+		r.compareWith(earlier)
+	} else if r.Verdict == Fail { // nothing is worse than the loss of all data
+		r.Verdict = ExpectedFail
+	}
+	return r
 }
 
 // dataCheck is the name of the check that fails if the broker returns from a crash without data, although it did not
@@ -47,23 +75,12 @@ const dataCheck = "data after the crash"
 
 func (r Result) skippedForNoData() bool { return r.Verdict == Skip && r.Reason == keepsNoData }
 
-func (r Result) lostAllData() bool {
-	return r.skippedForNoData() || slices.ContainsFunc(r.Checks, func(c Check) bool { return c.What == dataCheck })
-}
+// Checked reports whether the case has run.
+func (r Result) Checked() bool { return r.Verdict != "" && r.Verdict != Skip && r.Verdict != Planned }
 
 // sawItsRule reports whether the case got as far as the checks of its rule.
 func (r Result) sawItsRule() bool {
-	return r.Verdict != "" && r.Verdict != Skip && r.Verdict != Planned && !r.SetupFailed() && !r.targetDied()
-}
-
-// LostRecordsSince reports whether r shows a harm that an earlier result of the same case does not: the broker returned
-// from a crash without any data, or the case failed with wrong records after it had only been noted.
-func (r Result) LostRecordsSince(earlier Result) bool {
-	if r.lostAllData() {
-		return earlier.sawItsRule() && !earlier.lostAllData()
-	}
-	failed := r.Verdict == Fail || r.Verdict == ExpectedFail
-	return failed && hasWrongRecords(r.Checks) && earlier.Verdict == Note && earlier.sawItsRule()
+	return r.Checked() && !r.SetupFailed() && !r.targetDied()
 }
 
 func (c Check) newlyDiffers() bool { return !c.OK && !c.Known }
@@ -83,7 +100,7 @@ func markKnown(checks, earlier []Check) {
 		}
 		d := c.difference()
 		checks[i].Known = allowed[d] > 0
-		if !c.retried { // the number of attempts depends on timing
+		if !c.Retried { // the number of attempts depends on timing
 			allowed[d]--
 		}
 	}

@@ -42,7 +42,7 @@ type Config struct {
 	Program string
 
 	// Baseline is an earlier report, or nil. The differences that it contains are expected. Any other difference in a
-	// case that it has checked fails, whatever the case's level.
+	// case that it has checked fails, whatever the case's level. If such a case is skipped, the report is not OK.
 	Baseline *Report
 
 	// Restart kills all brokers, as SIGKILL does, and starts them again with their data. With Start, it need only kill

@@ -43,7 +43,9 @@ func (s *suite) begin(ctx context.Context, c Case) (*attempt, Result) {
 	case s.target.lost():
 		return nil, s.notRun(c, "the target died, and nothing was given that starts it (--start)")
 	case reason != "":
-		return nil, s.result(c, Skip, reason)
+		skipped := s.result(c, Skip, reason)
+		skipped.compareWithBaseline(s.config.Baseline)
+		return nil, skipped
 	}
 	a := &attempt{Case: c, generation: s.target.generation(), t: s.newT(ctx, c.ID)}
 	a.t.setup.stepsUnderTest = slices.ContainsFunc(stepsUnderTest, c.matches)

@@ -151,7 +151,7 @@ func addKafkaResults(checks []Check, id string, c *cluster, n *normalizer) {
 	seen := map[string]int{} // how often each check name has occurred so far
 	for i := range checks {
 		c := &checks[i]
-		if c.retried {
+		if c.Retried {
 			continue
 		}
 		what := strings.ReplaceAll(n.text(c.What), lookSeparator, " is ")

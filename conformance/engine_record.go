@@ -101,7 +101,7 @@ func (r *RecordedRule) merge(next RecordedRule) {
 func (n *normalizer) looks(checks []Check) []RecordedLook {
 	var all []RecordedLook
 	for _, c := range checks {
-		if !c.retried {
+		if !c.Retried {
 			all = append(all, RecordedLook{n.text(c.What), n.checkValue(c.What, c.Got)})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/shell"
 )
 
@@ -58,6 +59,8 @@ type Result struct {
 	Differed    int     `json:"differed,omitempty"` // how many of the runs had a failed check
 	Trace       string  `json:"trace,omitempty"`    // directory with all requests and responses
 	Destructive bool    `json:"destructive,omitempty"`
+	// CheckedBefore reports whether a skipped case was checked in Config.Baseline.
+	CheckedBefore bool `json:"checked_before,omitempty"`
 	// Oracle names the recordings of Apache Kafka that confirm the rule. If it is empty, the rule is only argued.
 	Oracle []string `json:"oracle,omitempty"`
 	Checks []Check  `json:"checks,omitempty"`
@@ -128,10 +131,25 @@ func (r Report) NotRun() int {
 	return len(r.ids(func(one Result) bool { return one.NotRun }))
 }
 
-// OK reports whether no case failed, no case that was expected to fail passed, and the broker did not
-// return from a crash without any data.
-func (r Report) OK() bool {
-	return r.Count(Fail) == 0 && r.Count(UnexpectedPass) == 0 && !slices.ContainsFunc(r.Results, Result.skippedForNoData)
+// OK reports whether no case failed, no case that was expected to fail passed, and the run has no Gap.
+func (r Report) OK() bool { return r.Count(Fail) == 0 && r.Count(UnexpectedPass) == 0 && r.Gap() == "" }
+
+// Gap returns why the run is incomplete, or "". It is if it ended early, if the broker returned from a crash without any
+// data, if it checked no case, or if it skipped one that Config.Baseline has checked. Other skipped cases are no gap.
+func (r Report) Gap() string {
+	const shown = 10
+	switch dropped := r.ids(func(one Result) bool { return one.CheckedBefore }); {
+	case r.NotRun() > 0:
+		return fmt.Sprintf("the run ended before all cases had a result (%d not run)", r.NotRun())
+	case slices.ContainsFunc(r.Results, Result.skippedForNoData):
+		return "the broker returned from the crash without any data; keep its data on a volume, or leave out --restart if it stores none"
+	case len(dropped) > 0:
+		return fmt.Sprintf("this run skipped cases that the earlier report has checked: %s; if that is intended, replace the report",
+			phrase.FirstOf(dropped, shown))
+	case !slices.ContainsFunc(r.Results, Result.Checked):
+		return "nothing was checked; select a case that is not skipped"
+	}
+	return ""
 }
 
 // ids returns the ids of the results for which with returns true.

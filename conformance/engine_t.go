@@ -33,8 +33,8 @@ type Check struct {
 	// WrongRecords reports whether the check failed while it read back what the broker had acknowledged: records were
 	// missing, duplicated, or visible without a commit. The level Should does not excuse that.
 	WrongRecords bool `json:"wrong_records,omitempty"`
-
-	retried bool // made in an attempt that was retried
+	// Retried reports whether the check was made in an attempt that was retried.
+	Retried bool `json:"retried,omitempty"`
 }
 
 // A T is the state of one running case: its connections, the resources that it created on the target, and its checks.
@@ -176,7 +176,7 @@ func (t *T) untilWithin(timeout time.Duration, what string, cond func() (seen st
 		}
 		t.wire.Retried(mark)
 		for i := looked; i < len(t.checks); i++ {
-			t.checks[i].retried = true
+			t.checks[i].Retried = true
 		}
 		if time.Now().After(deadline) {
 			t.fatalf(what, "within "+timeout.String(), "%s", seen)

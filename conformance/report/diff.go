@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// A Change is one case whose verdict differs between two reports, or that has lost records since the first.
+// A Change is one case whose verdict differs between two reports, or that has become worse since the first.
 type Change struct {
 	ID     string              `json:"id"`
 	Title  string              `json:"title"`
@@ -18,18 +18,17 @@ type Change struct {
 	After  conformance.Verdict `json:"after,omitempty"`
 	Why    string              `json:"why,omitempty"` // the first failed check, in the later report if it has one
 
-	lostRecords bool
+	worse, dropped bool
 }
 
-// Worse reports whether the case passed in the earlier report, and was run but neither passed nor was skipped in the
-// later one, or whether Diff found that it lost records; see conformance.Result.LostRecordsSince.
-func (c Change) Worse() bool {
-	kept := c.Before == conformance.Pass || c.Before == conformance.UnexpectedPass
-	differs := c.After != conformance.Pass && c.After != conformance.UnexpectedPass && c.After != conformance.Skip && c.After != ""
-	return kept && differs || c.lostRecords
-}
+// Worse reports whether both reports have checked the case, and the later one would fail it with the earlier one as its
+// conformance.Config.Baseline.
+func (c Change) Worse() bool { return c.worse }
 
-// Diff lists the cases whose verdicts differ or that have lost records, in the order of the second report, and then
+// Dropped reports whether only the earlier report has checked the case.
+func (c Change) Dropped() bool { return c.dropped }
+
+// Diff lists the cases whose verdicts differ or that have become worse, in the order of the second report, and then
 // those that only the first has.
 func Diff(before, after conformance.Report) []Change {
 	old := map[string]conformance.Result{}
@@ -37,16 +36,26 @@ func Diff(before, after conformance.Report) []Change {
 		old[r.ID] = r
 	}
 	var changes []Change
-	for _, now := range after.Results {
-		was := old[now.ID]
-		delete(old, now.ID)
-		if lost := now.LostRecordsSince(was); lost || reached(was) != reached(now) {
-			changes = append(changes, Change{now.ID, now.Title, now.Level, reached(was), reached(now), why(was, now), lost})
+	add := func(about, was, now conformance.Result) {
+		since := now.Since(was)
+		c := Change{
+			ID: about.ID, Title: about.Title, Level: about.Level, Before: reached(was), After: reached(now), Why: why(was, now),
+			worse: was.Checked() && since.Verdict == conformance.Fail, dropped: since.CheckedBefore,
+		}
+		if c.worse {
+			c.Why = why(was, since) // not a difference that both have
+		}
+		if c.worse || c.Before != c.After {
+			changes = append(changes, c)
 		}
 	}
+	for _, now := range after.Results {
+		add(now, old[now.ID], now)
+		delete(old, now.ID)
+	}
 	for _, was := range before.Results {
-		if _, gone := old[was.ID]; gone && !was.NotRun {
-			changes = append(changes, Change{was.ID, was.Title, was.Level, was.Verdict, "", why(was, conformance.Result{}), false})
+		if _, gone := old[was.ID]; gone {
+			add(was, was, conformance.Result{})
 		}
 	}
 	return changes

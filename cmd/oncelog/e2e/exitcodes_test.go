@@ -81,3 +81,14 @@ func TestClusterStatusFailsIfTheBrokersCannotReachEachOther(t *testing.T) {
 		t.Errorf("exit %d, %s", code, errOut)
 	}
 }
+
+func TestACaseThatIsNoLongerCheckedDoesNotPass(t *testing.T) {
+	t.Parallel()
+	before, after := filepath.Join(t.TempDir(), "before.json"), filepath.Join(t.TempDir(), "after.json")
+	run := []string{"conformance", "run", "--traces", "", "idempotence/wrap/1", "txn/empty/1", "-b"}
+	wantExit(t, cli.ExitOK, "2 passed", append(run, inProcess(t), "--json", before)...)
+	older := start(t, "dev", "--port", "0", "--headless", "--feature", "transaction.version=1")
+	wantExit(t, cli.ExitIncomplete, "has checked: txn/empty/1", append(run, older.Bootstrap, "--json", after, "--expect", before)...)
+	wantExit(t, cli.ExitIncomplete, "has checked txn/empty/1", "conformance", "diff", before, after)
+	wantExit(t, cli.ExitOK, "", "conformance", "diff", after, before)
+}

@@ -93,8 +93,8 @@ The report of --json has this schema: ` + manual.URL + `conformance-report.schem
 Exit codes: 0: no case failed, and at least one was checked. 1: the broker died, or a case
 failed, or passed although it was listed as failing. 2: the command line is wrong. 3: no
 broker responded. 4: a case did not run, as after a failed --restart; the broker returned from
-the crash without any data; all cases were skipped; or one was and you passed --strict-skip.
-130: you interrupted the run.`,
+the crash without any data; all cases were skipped; or one was, and you passed --strict-skip
+or a report that has checked it. 130: you interrupted the run.`,
 		Example: `  oncelog conformance run -b localhost:9092 idempotence txn/fencing
   oncelog conformance run --destructive --start 'my-broker --port 9092'
   oncelog conformance run crash --restart 'docker restart -s KILL broker'
@@ -252,7 +252,7 @@ func terminal(a *cli.App) io.Writer {
 }
 
 // reportError returns the exit error for a report: cli.ExitFailed if a case failed or passed unexpectedly,
-// cli.ExitIncomplete if cases did not run, the broker kept no data in the crash, all cases were skipped or, with strictSkip, one was,
+// cli.ExitIncomplete if the report has a gap or, with strictSkip, a skipped case,
 // and nil otherwise. The error gives only the reason for the exit code, because the report already ends with its summary.
 func reportError(r conformance.Report, strictSkip bool) error {
 	switch {
@@ -260,15 +260,10 @@ func reportError(r conformance.Report, strictSkip bool) error {
 		return cli.Failed(cli.ExitFailed, "the run failed; see the cases marked FAIL")
 	case r.Count(conformance.UnexpectedPass) > 0:
 		return cli.Failed(cli.ExitFailed, "the cases marked XPASS no longer fail; remove them from the --expect file")
-	case r.NotRun() > 0:
-		return cli.Failed(cli.ExitIncomplete, "the run ended before all cases had a result (%d not run)", r.NotRun())
-	case !r.OK():
-		return cli.Failed(cli.ExitIncomplete, "the broker returned from the crash without any data; keep its data on a volume, "+
-			"or leave out --restart if it stores none")
-	case strictSkip && r.Count(conformance.Skip) > 0:
+	case strictSkip && r.Count(conformance.Skip) > r.NotRun():
 		return cli.Failed(cli.ExitIncomplete, "--strict-skip does not allow the cases marked SKIP")
-	case r.Count(conformance.Skip) == len(r.Results):
-		return cli.Failed(cli.ExitIncomplete, "nothing was checked; select a case that is not skipped")
+	case !r.OK():
+		return cli.Failed(cli.ExitIncomplete, "%s", r.Gap())
 	}
 	return nil
 }

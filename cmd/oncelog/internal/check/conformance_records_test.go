@@ -202,7 +202,7 @@ func TestSkipForALateCrashIsNotWorse(t *testing.T) {
 	}}
 	skipped := late.wantExit(t, cli.ExitIncomplete, "crash/timeout")
 	wantText(t, skipped.Summary(), "1 skipped")
-	wantDiffExit(t, cli.ExitOK, passed, skipped)
+	wantDiffExit(t, cli.ExitIncomplete, passed, skipped)
 }
 
 // without returns a bug that removes API keys from ApiVersions.

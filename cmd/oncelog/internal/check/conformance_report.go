@@ -13,6 +13,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
 	"github.com/oncelog/oncelog/conformance/report"
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // conformanceReport returns the command that converts a JSON report to another format.
@@ -47,9 +48,8 @@ func conformanceDiff(a *cli.App) *cobra.Command {
 		Long: `List the cases in which two reports of conformance run --json differ: those of two
 brokers, or of one broker before and after a change.
 
-Exit code 1: the second broker breaks a rule that the first one keeps,
-has wrong records in a case that was only noted, or lost all data in the crash.
-Exit code 4: no case was checked in both reports.`,
+Exit code 1: a case differs from Kafka in a new way, as with conformance run --expect.
+Exit code 4: only the first report has checked a case, or none was checked in both.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			var both [2]conformance.Report
 			for i := range both {
@@ -75,7 +75,7 @@ Exit code 4: no case was checked in both reports.`,
 // checkedCases returns the ids of the cases that have run in r.
 func checkedCases(r conformance.Report) (ids []string) {
 	for _, one := range r.Results {
-		if one.Verdict != conformance.Skip && one.Verdict != conformance.Planned {
+		if one.Checked() {
 			ids = append(ids, one.ID)
 		}
 	}
@@ -95,14 +95,21 @@ func diff(a *cli.App, changes []report.Change, markdown bool) error {
 	if err != nil {
 		return err
 	}
-	var worse []string
+	var worse, dropped []string
 	for _, c := range changes {
 		if c.Worse() {
 			worse = append(worse, c.ID)
+		} else if c.Dropped() {
+			dropped = append(dropped, c.ID)
 		}
 	}
 	if len(worse) > 0 {
 		return cli.Failed(cli.ExitFailed, "worse than before: %s", strings.Join(worse, " "))
+	}
+	if len(dropped) > 0 {
+		const shown = 10
+		return cli.Failed(cli.ExitIncomplete, "the comparison is incomplete, because only the first report has checked %s",
+			phrase.FirstOf(dropped, shown))
 	}
 	return nil
 }

@@ -42,3 +42,37 @@ func TestReportErrorDoesNotRepeatTheSummary(t *testing.T) {
 		}
 	}
 }
+
+func TestDiffComparesTheChecksOfACase(t *testing.T) {
+	code := conformance.Check{What: "commit", Want: "NONE", Got: "PRODUCER_FENCED (90)"}
+	retried := conformance.Check{What: "retry", Want: "1", Got: "2", Retried: true}
+	lost := conformance.Check{What: "values", Want: "[a]", Got: "[]", WrongRecords: true}
+	with := func(v conformance.Verdict, checks ...conformance.Check) conformance.Report {
+		return conformance.Report{Results: []conformance.Result{{ID: "a/b/1", Verdict: v, Checks: checks}}}
+	}
+	failed, passed := with(conformance.Fail, code, retried), with(conformance.Pass)
+	wantDiffExit(t, cli.ExitOK, failed, with(conformance.ExpectedFail, code, retried, retried))
+	wantDiffExit(t, cli.ExitOK, failed, passed)
+	wantDiffExit(t, cli.ExitFailed, failed, with(conformance.Fail, code, lost))
+	wantDiffExit(t, cli.ExitFailed, failed, with(conformance.ExpectedFail, code, lost))
+	wantDiffExit(t, cli.ExitIncomplete, passed, with(conformance.Skip))
+	wantDiffExit(t, cli.ExitIncomplete, passed, conformance.Report{})
+	wantDiffExit(t, cli.ExitOK, with(conformance.Skip), passed)
+}
+
+func TestAReportWithAGapIsNotOK(t *testing.T) {
+	passed, skipped := conformance.Result{Verdict: conformance.Pass}, conformance.Result{Verdict: conformance.Skip}
+	for name, tt := range map[string]struct {
+		results []conformance.Result
+		ok      bool
+	}{
+		"one skipped": {[]conformance.Result{passed, skipped}, true},
+		"all skipped": {[]conformance.Result{skipped}, false},
+		"cut short":   {[]conformance.Result{passed, {Verdict: conformance.Skip, NotRun: true}}, false},
+		"no case":     {nil, false},
+	} {
+		if ok := (conformance.Report{Results: tt.results}).OK(); ok != tt.ok {
+			t.Errorf("%s: OK is %t", name, ok)
+		}
+	}
+}

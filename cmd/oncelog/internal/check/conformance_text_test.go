@@ -47,7 +47,7 @@ func TestOnlyAVerdictThatFailsTheRunHasAMarker(t *testing.T) {
 		conformance.Pass, conformance.Fail, conformance.Skip, conformance.Note, conformance.ExpectedFail, conformance.UnexpectedPass,
 	} {
 		r := conformance.Result{ID: "a/b/1", Title: "rule", Verdict: verdict}
-		fails := !conformance.Report{Results: []conformance.Result{r}}.OK()
+		fails := !conformance.Report{Results: []conformance.Result{r, {Verdict: conformance.Pass}}}.OK()
 		if text := r.Text(nil); strings.Contains(text, string(verdict)+" <") != fails {
 			t.Errorf("%s fails the run: %t, but its text is\n%s", verdict, fails, text)
 		}
