@@ -13,7 +13,7 @@ import (
 // marked as varying.
 //
 // Cases run one at a time, so that none observes the effects of another.
-func Record(ctx context.Context, config Config, name string, rounds int) (Recording, error) {
+func Record(ctx context.Context, config Config, name string, rounds int) (_ Recording, err error) {
 	config.Parallel = 1
 	config.Destructive = true
 	config.Expect = nil
@@ -23,7 +23,7 @@ func Record(ctx context.Context, config Config, name string, rounds int) (Record
 	if err != nil {
 		return Recording{}, err
 	}
-	defer s.target.stop()
+	defer func() { err = errors.Join(err, s.close(ctx)) }()
 	s.recording = true
 	target := s.cluster.Load().target(config.Brokers)
 	recording := Recording{Name: name, Suite: Version, Speaks: target.Speaks, Features: target.Features}

@@ -272,5 +272,5 @@ func (r *Restarter) topicsAt(ctx context.Context, addr string) ([]kmsg.MetadataR
 	return resp.Topics, nil
 }
 
-// Stop ends the processes of Config.Start.
-func (r *Restarter) Stop() { r.suite.target.stop() }
+// Stop ends the processes of Config.Start. It returns an error that wraps ErrStillRunning if a broker has outlived them.
+func (r *Restarter) Stop(ctx context.Context) error { return r.suite.close(ctx) }

@@ -71,12 +71,12 @@ func (c Config) selected() ([]Case, error) {
 
 // Plan inspects the broker under test and reports, for each selected conformance case, whether Run would run it
 // (Planned) or skip it (Skip, with the reason). It changes nothing on the broker.
-func Plan(ctx context.Context, config Config) (Report, error) {
+func Plan(ctx context.Context, config Config) (_ Report, err error) {
 	s, err := open(ctx, config)
 	if err != nil {
 		return Report{}, err
 	}
-	defer s.target.stop()
+	defer func() { err = errors.Join(err, s.close(ctx)) }()
 	report := s.report()
 	for i, c := range s.cases {
 		report.Results[i] = s.result(c, Planned, "")
@@ -88,13 +88,13 @@ func Plan(ctx context.Context, config Config) (Report, error) {
 }
 
 // Run runs the selected conformance cases against the broker that config names, and returns the report. An error means
-// that the run could not be completed; failed cases appear only in the report.
-func Run(ctx context.Context, config Config) (Report, error) {
+// that the run could not be completed, or is ErrStillRunning; failed cases appear only in the report.
+func Run(ctx context.Context, config Config) (_ Report, err error) {
 	s, err := open(ctx, config)
 	if err != nil {
 		return Report{}, err
 	}
-	defer s.target.stop()
+	defer func() { err = errors.Join(err, s.close(ctx)) }()
 	report := s.report()
 	out := &progress{w: config.Progress, status: config.Status, total: len(s.cases) * s.config.Repeat}
 	out.write(report.head())

@@ -18,6 +18,7 @@ const (
 	startTimeout = 2 * time.Minute  // for a started target to respond
 	stopTimeout  = 15 * time.Second // for a target to exit after a signal
 	aliveTimeout = 15 * time.Second // for a running target to respond
+	closeTimeout = 2 * time.Second  // for its port to close after its processes have exited, as that of a container does
 )
 
 // A target is the process behind the broker addresses, which the run may start and restart.
@@ -183,6 +184,36 @@ func (tg *target) stop() {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()
 	tg.end()
+}
+
+// ErrStillRunning indicates that a broker still responds after the processes of Config.Start have been stopped.
+var ErrStillRunning = errors.New("the broker still responds after the stop")
+
+// close stops the broker under test if this run started it. It returns an error that wraps ErrStillRunning if a broker
+// then still responds, because the next run would test that one instead of starting its own.
+func (s *suite) close(ctx context.Context) error {
+	if s.target.stop(); s.target.generation() == 0 {
+		return nil
+	}
+	end := time.Now().Add(closeTimeout)
+	for _, addr := range s.config.Brokers {
+		for s.responds(ctx, addr) {
+			if time.Now().After(end) {
+				return fmt.Errorf("%w, at %s; stop it yourself, and let the command of --start keep it in its process group "+
+					"(no daemon, no docker -d, and timeout only with --foreground)", ErrStillRunning, addr)
+			}
+			sleep.For(ctx, probeInterval)
+		}
+	}
+	return nil
+}
+
+// responds reports whether a broker at addr serves requests. It returns false once ctx is done.
+func (s *suite) responds(ctx context.Context, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, aliveTimeout)
+	defer cancel()
+	_, err := inspect(ctx, s.config.identity(), addr)
+	return err == nil && ctx.Err() == nil
 }
 
 // kill kills the processes of the broker under test if this run started them.

@@ -5,6 +5,7 @@ package conformance
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -242,5 +243,22 @@ func TestTargetStartsWithoutATemporaryDirectory(t *testing.T) {
 	report, err := Run(t.Context(), Config{Brokers: []string{addr}, Start: command, Filter: []string{"protocol/versions/2"}})
 	if err != nil || report.Count(Pass) != 1 {
 		t.Errorf("%v\n%s", err, report.Summary())
+	}
+}
+
+func TestTargetThatOutlivesItsCommandIsAnError(t *testing.T) {
+	started := filepath.Join(t.TempDir(), "started")
+	config := Config{Brokers: []string{serveTiny(t)}, Start: fmt.Sprintf("touch '%s'", started), Filter: []string{"protocol/versions/2"}}
+	config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if _, err := os.Stat(started); err != nil {
+			return nil, err
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	if report, err := Run(t.Context(), config); !errors.Is(err, ErrStillRunning) || report.Count(Pass) != 1 {
+		t.Errorf("%v, want ErrStillRunning and the report\n%s", err, report.Summary())
+	}
+	if _, err := Run(t.Context(), config); err != nil {
+		t.Errorf("a broker that the run did not start: %v", err)
 	}
 }

@@ -68,12 +68,15 @@ func (s stage) run(ctx context.Context, program, env string) (failure string, er
 	ctx, cancel := context.WithTimeout(ctx, stageTimeout)
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
-	broker.Go(func() { stop(s.serve(ctx, program, env, dir, port)) })
-
-	// With --start, the suite waits until the broker responds.
+	ready := make(chan struct{})
+	broker.Go(func() { stop(s.serve(ctx, program, env, dir, port, sync.OnceFunc(func() { close(ready) }))) })
+	select {
+	case <-ready:
+	case <-ctx.Done(): // so the suite does not start
+	}
 	suite := exec.CommandContext(ctx, program, slices.Concat([]string{
 		"conformance", "run", "-b", fmt.Sprint("127.0.0.1:", port), "--parallel", "16", "--traces", "",
-		"--start", "true", "--restart", "mv pid killed && kill -9 $(cat killed)",
+		"--restart", "mv pid killed && kill -9 $(cat killed)",
 	}, strings.Fields(s.cases))...)
 	suite.Dir, suite.Stderr = dir, os.Stderr
 	suite.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400") // these save CPU time
@@ -106,7 +109,8 @@ func firstFailure(suite *exec.Cmd) (string, error) {
 
 // serve runs the broker until ctx is done, and starts it again if the suite has killed it. If the broker ends by itself,
 // serve returns errBrokerDied: the suite fails such a broker too, but would first wait minutes for its return.
-func (s stage) serve(ctx context.Context, program, env, dir string, port int) error {
+// It calls ready after each start.
+func (s stage) serve(ctx context.Context, program, env, dir string, port int, ready func()) error {
 	args := []string{
 		"dev", "--headless", "--isolated", "--until-eof", "--port", fmt.Sprint(port), "--brokers", fmt.Sprint(s.brokers),
 		"--set", "log.cleaner.backoff.ms=100", "--set", "group.share.min.record.lock.duration.ms=1000", // instead of 15 s
@@ -121,6 +125,7 @@ func (s stage) serve(ctx context.Context, program, env, dir string, port int) er
 		cmd.Stderr = io.Discard
 		_, err := server.Start(cmd)
 		if err == nil {
+			ready()
 			err = cmd.Wait()
 		}
 		if cmd.ProcessState == nil || ctx.Err() != nil {

@@ -90,8 +90,8 @@ that newly differs fails the run.
 
 The report of --json has this schema: ` + manual.URL + `conformance-report.schema.json
 
-Exit codes: 0: no case failed, and at least one was checked. 1: the broker died, or a case
-failed, or passed although it was listed as failing. 2: the command line is wrong. 3: no
+Exit codes: 0: no case failed, and at least one was checked. 1: the broker died or outlived
+--start, or a case failed, or passed although it was listed as failing. 2: the command line is wrong. 3: no
 broker responded. 4: a case did not run, as after a failed --restart; the broker returned from
 the crash without any data; all cases were skipped; or one was, and you passed --strict-skip
 or a report that has checked it. 130: you interrupted the run.`,
@@ -280,6 +280,8 @@ func suiteError(ctx context.Context, a *cli.App, err error) error {
 		return cli.Usage("%w", err)
 	case errors.Is(err, conformance.ErrRestart):
 		return cli.Failed(cli.ExitIncomplete, "%w", err)
+	case errors.Is(err, conformance.ErrStillRunning):
+		return cli.Failed(cli.ExitFailed, "%w", err)
 	case errors.Is(err, conformance.ErrAccess):
 		return cli.Failed(cli.ExitUnreachable, "%w; pass --command-config with the properties of a client that can connect", err)
 	}

@@ -60,7 +60,11 @@ func (s restartScene) run(t *testing.T) (verdict verify.Verdict, took time.Durat
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer brokers.Stop()
+		defer func() {
+			if err := brokers.Stop(t.Context()); err != nil {
+				t.Error(err)
+			}
+		}()
 		recorder := verify.NewRecorder()
 		stop := acknowledge(t.Context(), recorder, func() bool { return !s.stalls || restarted.Load() == nil })
 		loop := restartLoop{

@@ -145,7 +145,7 @@ func (f *runFlags) warm(ctx context.Context, recorder *verify.Recorder) {
 	_ = recorder.Await(ctx, func(t verify.Tally) bool { return t.Acked >= floors.Acked && t.Ended >= floors.Ended })
 }
 
-func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
+func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) (err error) {
 	if err := f.check(ctx); err != nil {
 		return err
 	}
@@ -156,11 +156,10 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) error {
 	logf := progress(a)
 	logf("seed %d, workloads %s against %s", f.seed, strings.Join(f.workloads, ", "), strings.Join(f.brokers, ","))
 	if f.start != "" || f.restart != nil {
-		var err error
 		if f.target, err = f.openBrokers(ctx, a); err != nil {
 			return err
 		}
-		defer f.target.Stop()
+		defer func() { err = errors.Join(err, f.target.Stop(ctx)) }()
 	}
 	if err := checkReachable(ctx, f.brokers); err != nil {
 		return err
