@@ -91,7 +91,7 @@ type Figures struct {
 	Compared map[string]int
 }
 
-// A Verdict is the result of Judge for a history. A run passes if Anomalies and Missed are empty.
+// A Verdict is the result of Judge for a history. A run passes if Anomalies, Missed and Undecided are empty.
 type Verdict struct {
 	Anomalies []Anomaly
 	Allowed   []Anomaly // anomalies that Kafka does not promise to prevent, and losses that the history cannot rule out
@@ -110,13 +110,13 @@ const (
 	Inconclusive Outcome = "inconclusive" // no violation was found, but too little was done or checked
 )
 
-// Outcome returns Failed if there is an anomaly, Inconclusive if the run did less than the required minimum of work or
-// a check was abandoned, and otherwise Passed.
+// Outcome returns Failed if there is an anomaly, Inconclusive if the run did less than the required minimum of work,
+// a check was abandoned or a loss cannot be ruled out, and otherwise Passed.
 func (v Verdict) Outcome() Outcome {
 	switch {
 	case len(v.Anomalies) > 0:
 		return Failed
-	case len(v.Missed)+len(v.NotJudged) > 0:
+	case len(v.Missed)+len(v.NotJudged)+len(v.Undecided) > 0:
 		return Inconclusive
 	}
 	return Passed

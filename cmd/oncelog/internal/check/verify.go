@@ -37,7 +37,8 @@ write one, too. The manual has the format: ` + manual.URL + `internals/format/hi
 
 Exit codes: 0: no guarantee was broken. 1: one was. 2: the file is not a history. 4: not
 proven, because the history has no round event or misses the minimums of its run, because a
-check was given up, because its restarts failed, or because it does not fit in memory.`,
+check was given up or could not decide, because its restarts failed, or because it does not
+fit in memory.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			usable := memory.Free(os.DirFS("/")) / 5 * 4 // the rest is for gaps in the heap
 			if os.Getenv("GOMEMLIMIT") == "" {
@@ -134,9 +135,6 @@ func reportVerdict(a *cli.App, v verify.Verdict, more func(*VerdictReport)) erro
 		}
 	} else {
 		printVerdict(a, r)
-		for _, one := range r.Undecided {
-			fmt.Fprintf(a.Out, "verdict    %s, but verify could not decide whether records were lost (%s)\n", r.Verdict, one.Name)
-		}
 	}
 	switch {
 	case r.Anomalies[verify.LostTopic] > 0:
@@ -144,10 +142,13 @@ func reportVerdict(a *cli.App, v verify.Verdict, more func(*VerdictReport)) erro
 			"if it runs in a container, keep its data directory on a volume", errBroken)
 	case r.Verdict == verify.Failed:
 		return cli.Failed(cli.ExitFailed, "%w; anomalies: %d", errBroken, len(v.Anomalies))
-	case r.Verdict == verify.Inconclusive && len(v.NotJudged) > 0:
-		return cli.Failed(cli.ExitIncomplete, "inconclusive: %s", strings.Join(r.Missed, "; "))
 	case r.Verdict == verify.Inconclusive:
-		return cli.Failed(cli.ExitIncomplete, "the run did too little to prove anything: %s", strings.Join(r.Missed, "; "))
+		reasons := slices.Clone(r.Missed)
+		for _, one := range r.Undecided {
+			reasons = append(reasons, fmt.Sprintf("verify could not decide whether records were lost (%s); "+
+				"that needs a dead-letter topic, and so share.version 2", one.Name))
+		}
+		return cli.Failed(cli.ExitIncomplete, "inconclusive: %s", strings.Join(reasons, "; "))
 	}
 	return nil
 }

@@ -67,7 +67,8 @@ the history: ` + manual.URL + `reference/verify.md
 
 Exit codes: 0: no guarantee was broken. 1: one was; the history is kept. 2: the command
 line is wrong. 3: no broker responded. 4: not proven, because too little happened, an error
-ended the run, a check was given up or --restart failed; the last two keep the history.`,
+ended the run, a loss cannot be ruled out, a check was given up or --restart failed; the last
+two keep the history.`,
 		Example: `  oncelog verify run -b localhost:9092 --duration 60s
   oncelog verify run --restart 'docker restart -s KILL broker'
   oncelog verify run --workload bank,fence --late 0.3 --history h.jsonl

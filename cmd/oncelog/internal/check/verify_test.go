@@ -8,18 +8,16 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-func TestTheVerdictNamesWhatIsUndecided(t *testing.T) {
+func TestAnUndecidedLossIsInconclusive(t *testing.T) {
 	found := []verify.Anomaly{{Name: "share-unaccounted"}}
-	for format, want := range map[string]string{
-		"table": "anomalies  0\nverdict    passed, but verify could not decide whether records were lost (share-unaccounted)\n",
-		"json":  `"undecided"`,
-	} {
-		for _, undecided := range [][]verify.Anomaly{nil, found} {
-			var out strings.Builder
-			err := reportVerdict(&cli.App{Out: &out, Format: format}, verify.Verdict{Allowed: found, Undecided: undecided}, nil)
-			if err != nil || strings.Contains(out.String(), want) != (undecided != nil) {
-				t.Errorf("%s, undecided %v: error %v, printed %q", format, undecided, err, out.String())
-			}
-		}
+	var out strings.Builder
+	a := &cli.App{Out: &out, Format: "json"}
+	if err := reportVerdict(a, verify.Verdict{Allowed: found}, nil); err != nil || strings.Contains(out.String(), `"undecided"`) {
+		t.Errorf("only allowed: %v, printed %s", err, &out)
+	}
+	err := reportVerdict(a, verify.Verdict{Allowed: found, Undecided: found}, nil)
+	if exitCode(t, err) != cli.ExitIncomplete || !strings.Contains(err.Error(), "could not decide whether records were lost") ||
+		!strings.Contains(out.String(), `"verdict":"inconclusive"`) || !strings.Contains(out.String(), `"undecided"`) {
+		t.Errorf("undecided: %v, printed %s", err, &out)
 	}
 }
