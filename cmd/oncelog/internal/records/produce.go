@@ -156,7 +156,7 @@ func produce(ctx context.Context, a *cli.App, topic string, f *produceFlags) err
 			return fmt.Errorf("begin transaction %s: %w", f.txn, err)
 		}
 	}
-	s := &sender{app: a, flags: f, client: client, out: bufio.NewWriter(a.Out)}
+	s := &sender{app: a, flags: f, client: client, out: bufio.NewWriter(a.Out), hasFailed: make(chan struct{})}
 	s.topicLimit = sync.OnceValue(func() int64 { return s.readTopicLimit(ctx, topic) })
 	if err := s.sendAll(ctx, topic); err != nil {
 		err = s.endedEarly(ctx, err)

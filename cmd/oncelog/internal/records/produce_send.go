@@ -18,6 +18,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/internal/oserr"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/internal/textfile"
 	"github.com/oncelog/oncelog/testkit/fixture"
 )
@@ -38,12 +40,15 @@ type sender struct {
 	unacknowledged atomic.Int64 // an upper bound of the bytes of the records that await their results
 
 	sent     atomic.Int64
-	lost     atomic.Bool   // no broker responds, so sending more is pointless
+	lost     atomic.Bool   // no broker responds, or the transaction has failed, so sending more is pointless
 	progress atomic.Int64  // Unix ns of the last result, or of the first send after it
 	mu       sync.Mutex    // guards the fields below: the client reports results while input is read
 	out      *bufio.Writer // for the position of each record; keeps its first error
 	stored   int64
+	results  int64 // of all records, stored or not
 	failed   error // error of the first record that was not stored
+
+	hasFailed chan struct{} // closed when failed is set
 }
 
 // produced is the position at which one record was stored.
@@ -56,23 +61,9 @@ type produced struct {
 // sendAll produces the records of standard input to topic until the input ends, a line is invalid or no broker
 // responds, and waits for the results. It returns the first error.
 func (s *sender) sendAll(ctx context.Context, topic string) error {
-	lines := s.flags.lines(interruptible(ctx, s.app.In))
-	current := func() context.Context { return ctx }
-	if s.flags.input == "json" || s.flags.txn != "" {
-		current = recordContexts(ctx, s.app.Client.Timeout)
-	}
-	var err error
-	for err == nil && !s.lost.Load() && !s.stalled() && lines.Scan() {
-		if s.flags.input == "json" && lines.Blank() {
-			continue
-		}
-		err = s.sendOne(ctx, current, topic, lines)
-	}
+	err := s.sendInput(ctx, topic)
 	if errors.Is(err, kgo.ErrRecordTimeout) { // sendOne has already waited for the results
 		return err
-	}
-	if err == nil {
-		err = s.flags.inputError(lines.Err())
 	}
 	flushed := s.flush(ctx)
 	if errors.Is(flushed, kgo.ErrRecordTimeout) {
@@ -89,6 +80,52 @@ func (s *sender) sendAll(ctx context.Context, topic string) error {
 		return s.failed
 	}
 	return err
+}
+
+// sendInput produces the records of standard input, and returns the error of the input or of a line.
+func (s *sender) sendInput(ctx context.Context, topic string) (err error) {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
+	watcher.Go(func() { s.watchFailure(reading, stop) })
+	lines := s.flags.lines(interruptible(reading, s.app.In))
+	current := func() context.Context { return ctx }
+	if s.flags.input == "json" || s.flags.txn != "" {
+		current = recordContexts(ctx, s.app.Client.Timeout)
+	}
+	for err == nil && !s.stalled() && lines.Scan() && !s.lost.Load() {
+		if s.flags.input == "json" && lines.Blank() {
+			continue
+		}
+		err = s.sendOne(ctx, current, topic, lines)
+	}
+	if err != nil || s.lost.Load() {
+		return err
+	}
+	return s.flags.inputError(lines.Err())
+}
+
+// reportDelay is how long the input may go on after a failure without a message. A short input ends within it, and the error
+// of the command is then enough.
+const reportDelay = 500 * time.Millisecond
+
+// watchFailure reacts to the first record that fails while the input is read, because the input may never end. It calls
+// stop if sending more is pointless, and otherwise prints the failure.
+func (s *sender) watchFailure(reading context.Context, stop func()) {
+	select {
+	case <-reading.Done():
+		return
+	case <-s.hasFailed:
+	}
+	if s.lost.Load() {
+		stop()
+	} else if sleep.For(reading, reportDelay) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		fmt.Fprintf(s.app.Err, "%s\n  the command goes on with its input, names no further failures, and will end with an error\n",
+			phrase.PrintableLines(s.failed.Error()))
+	}
 }
 
 // stalled reports whether records are buffered and no result has arrived for --timeout. The client itself waits forever
@@ -170,13 +207,17 @@ func (s *sender) result(line int, r *kgo.Record, err error) {
 	s.progress.Store(time.Now().UnixNano())
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.results++; s.results == s.sent.Load() {
+		defer s.out.Flush() // nothing is in flight; flushOutput reports any error
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = kgo.ErrRecordTimeout
 	}
 	if err != nil {
 		if s.failed == nil {
 			s.failed = s.flags.named(&textfile.LineError{Line: line, Err: err})
-			s.lost.Store(cli.ExitCode(context.Background(), err) == cli.ExitUnreachable)
+			s.lost.Store(s.flags.txn != "" || cli.ExitCode(context.Background(), err) == cli.ExitUnreachable)
+			close(s.hasFailed)
 		}
 		return
 	}
@@ -186,9 +227,6 @@ func (s *sender) result(line int, r *kgo.Record, err error) {
 		at.Offset = -1 // no response has named it; Kafka's Java client returns -1 too
 	}
 	printProduced(s.app, s.out, at)
-	if s.stored == s.sent.Load() {
-		s.out.Flush() // nothing is in flight; flushOutput reports any error
-	}
 }
 
 // endedEarly handles a produce command that stopped with err. It aborts the transaction, if any, unless a command with
