@@ -74,3 +74,14 @@ func TestProduceReportsAFailureWhileItsInputIsOpen(t *testing.T) {
 		t.Errorf("a fenced transaction: exit %d\n%s", code, &p.output)
 	}
 }
+
+func TestProduceNamesTheTimeoutOfItsTransaction(t *testing.T) {
+	t.Parallel()
+	dev := newChanger(t, "--faults", "--topic", "logs:1")
+	p := dev.openProducer("logs", "--txn", "pay")
+	p.send("first\n", "logs 0 0\n")
+	dev.run("", "txn", "expire", "pay")
+	if err := p.in.Close(); err != nil || <-p.ended != cli.ExitFailed || !strings.Contains(p.output.String(), "timeout of 40s") {
+		t.Errorf("the command did not name the timeout: %v\n%s", err, &p.output)
+	}
+}

@@ -8,8 +8,10 @@ import (
 	"os/signal"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/bench"
@@ -70,7 +72,7 @@ times out after 40 seconds.`,
 			}
 			f.exactly = cmd.Flags().Changed("delimiter")
 			signal.Ignore(syscall.SIGPIPE) // closed output stops the printing, but not the producing
-			return cli.ExplainDeleted(produce(cmd.Context(), a, args[0], &f))
+			return f.explainFenced(cli.ExplainDeleted(produce(cmd.Context(), a, args[0], &f)))
 		},
 	})
 	flags := cmd.Flags()
@@ -129,7 +131,7 @@ func (f *produceFlags) options() ([]kgo.Opt, error) {
 		opts = append(opts, kgo.RecordDeliveryTimeout(0)) // each record has its own timeout: see sendAll
 	}
 	if f.txn != "" {
-		opts = append(opts, kgo.TransactionalID(f.txn))
+		opts = append(opts, kgo.TransactionalID(f.txn), kgo.TransactionTimeout(txnTimeout))
 	} else {
 		opts = append(opts, kgo.AllowIdempotentProduceCancellation()) // nothing is sent after a record that failed
 	}
@@ -166,6 +168,19 @@ func produce(ctx context.Context, a *cli.App, topic string, f *produceFlags) err
 		return err
 	}
 	return errors.Join(endTransaction(ctx, a, client, f, int(s.sent.Load())), s.flushOutput())
+}
+
+// txnTimeout is the timeout of the transaction of --txn, which counts from its first record.
+const txnTimeout = 40 * time.Second
+
+// explainFenced adds the possible causes to err if the broker has ended the transaction of --txn. Its error is the same for both.
+func (f *produceFlags) explainFenced(err error) error {
+	isEnded := errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidTxnState)
+	if f.txn == "" || !isEnded {
+		return err
+	}
+	return fmt.Errorf("%w\n  the input must end within the transaction's timeout of %v, and no other producer may use its id; "+
+		"for the cause, see: oncelog txn explain %s", err, txnTimeout, shell.Argument(f.txn))
 }
 
 // endTransaction commits the transaction, aborts it (--abort) or leaves it open (--hang), and prints the outcome with
