@@ -48,12 +48,28 @@ type Scanner struct {
 
 // NewScanner returns a Scanner that reads from r. A line of more than maxLine bytes is an error.
 func NewScanner(r io.Reader, maxLine int) *Scanner {
-	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
+	lines := bufio.NewScanner(transform.NewReader(r, &markDecoder{Transformer: unicode.BOMOverride(transform.Nop)}))
 	const lineEnd = 2 // bytes of CRLF
 	lines.Buffer(make([]byte, 0, min(maxLine+lineEnd, 64<<10)), maxLine+lineEnd)
 	s := &Scanner{lines: lines, maxLine: maxLine}
 	s.split(splitLine, lineEnd)
 	return s
+}
+
+// A markDecoder is a decoder of byte-order marks that gives way if the first byte begins no mark. It would otherwise hold
+// back a short first line until three bytes have arrived, as when a person types it.
+type markDecoder struct {
+	transform.Transformer
+	began bool
+}
+
+func (d *markDecoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if !d.began && len(src) > 0 {
+		if d.began = true; src[0] != 0xef && src[0] != 0xfe && src[0] != 0xff {
+			d.Transformer = transform.Nop
+		}
+	}
+	return d.Transformer.Transform(dst, src, atEOF)
 }
 
 // split makes s find lines with find, whose terminators have at most longest bytes. A bufio.Scanner
