@@ -156,3 +156,20 @@ func TestACommandNamesTheMissingResponse(t *testing.T) {
 		})
 	}
 }
+
+func TestConsumeGivesUpIfOnlyItsFetchesGetNoResponse(t *testing.T) {
+	long(t)
+	t.Parallel()
+	for _, line := range []string{"consume logs -n 3", "consume logs -n 3 --group billing"} {
+		t.Run(line, func(t *testing.T) {
+			t.Parallel()
+			dev := newChanger(t, "--faults", "--topic", "logs:1")
+			dev.fault("add lose-response api=Fetch topic=logs then=hang times=all")
+			dev.run("a\nb\nc\n", "produce", "logs")
+			exit, _, errOut := execute(t, "", append(strings.Fields(line), "-b", dev.Bootstrap, "--timeout", "4s")...)
+			if exit != cli.ExitUnreachable || !strings.Contains(errOut, "the fetches get no response") {
+				t.Errorf("exit %d, %s", exit, errOut)
+			}
+		})
+	}
+}

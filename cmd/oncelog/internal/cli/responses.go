@@ -21,7 +21,17 @@ type responseWatcher struct {
 	mu      sync.Mutex // guards the fields below
 	last    time.Time  // of the newest response
 	pending map[attempt]outcome
+	fetches map[attempt]failedFetches
 }
+
+// A failedFetches is a series of fetches from one broker that got no response.
+type failedFetches struct {
+	began, ended time.Time // the request of the first, and the failure of the last
+	count        int
+}
+
+// maxFetchPause is longer than a client waits before it repeats a fetch. After a longer pause, it has fetched elsewhere.
+const maxFetchPause = 10 * time.Second
 
 // An attempt is a request with an API key to a broker, or an attempt to connect to it.
 type attempt struct {
@@ -71,15 +81,53 @@ func (w *responseWatcher) OnBrokerWrite(b kgo.BrokerMetadata, key int16, written
 	}
 }
 
-func (w *responseWatcher) OnBrokerRead(b kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+func (w *responseWatcher) OnBrokerRead(b kgo.BrokerMetadata, key int16, _ int, waited, took time.Duration, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if key == kmsg.Fetch.Int16() || key == kmsg.ShareFetch.Int16() {
+		w.countFetchLocked(attemptAt(b, kmsg.Key(key)), waited+took, err)
+	}
 	if err == nil {
 		w.last = time.Now()
 		delete(w.pending, attemptAt(b, kmsg.Key(key)))
 	} else {
 		w.awaitLocked(attemptAt(b, kmsg.Key(key)), err)
 	}
+}
+
+// countFetchLocked records the result of a fetch, which has taken the given time.
+func (w *responseWatcher) countFetchLocked(at attempt, took time.Duration, err error) {
+	switch {
+	case err == nil:
+		delete(w.fetches, at)
+	case !isCanceled(err):
+		if w.fetches == nil {
+			w.fetches = map[attempt]failedFetches{}
+		}
+		series, sent := w.fetches[at], time.Now().Add(-took)
+		if sent.Sub(series.ended) > maxFetchPause {
+			series = failedFetches{began: sent}
+		}
+		w.fetches[at] = failedFetches{series.began, time.Now(), series.count + 1}
+	}
+}
+
+// unansweredFetches returns an error if the fetches from a broker have failed again and again for at least patience.
+// One failure is not enough, because this process may have been suspended meanwhile.
+func (w *responseWatcher) unansweredFetches(patience time.Duration) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for at, series := range w.fetches {
+		if series.count > 1 && series.ended.Sub(series.began) >= patience {
+			return Failed(ExitUnreachable, "the fetches get no response: %s for %v; see: oncelog cluster status", at, patience)
+		}
+	}
+	return nil
+}
+
+// isCanceled reports whether the command itself has ended an attempt.
+func isCanceled(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) || errors.Is(err, net.ErrClosed)
 }
 
 // awaitLocked records that an attempt has not succeeded yet. err is its error, or nil.
@@ -91,9 +139,8 @@ func (w *responseWatcher) awaitLocked(at attempt, err error) {
 	if !isRepeated {
 		o.since = time.Now()
 	}
-	isCanceled := errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) || errors.Is(err, net.ErrClosed)
 	isOutOfTime := errors.Is(err, context.DeadlineExceeded) && at.key != connecting
-	o.failed = o.failed || err != nil && !isCanceled && !isOutOfTime
+	o.failed = o.failed || err != nil && !isCanceled(err) && !isOutOfTime
 	w.pending[at] = o
 }
 
@@ -180,7 +227,8 @@ func (a *App) isOutOfTime(ctx context.Context) bool {
 }
 
 // WhileResponding calls do with a context that ends once no broker has responded to the client, which is from Dial, for
-// --timeout. It then returns an error with the exit code ExitUnreachable. It is for commands that otherwise have no deadline.
+// --timeout, or one has not responded to its fetches. It then returns an error with the exit code ExitUnreachable. It is for
+// commands that otherwise have no deadline.
 func (a *App) WhileResponding(ctx context.Context, client *kgo.Client, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -197,12 +245,15 @@ func (a *App) WhileResponding(ctx context.Context, client *kgo.Client, do func(c
 	return err
 }
 
-// awaitSilence returns an error once no broker has responded for --timeout, or nil when ctx is done. A client can be
-// without requests for long, so it sends its own whenever there has been no response for a while.
+// awaitSilence returns an error once no broker has responded for --timeout, or one not to fetches, and nil when ctx is done.
+// A client can be without requests for long, so it sends its own whenever there has been no response for a while.
 func (a *App) awaitSilence(ctx context.Context, client *kgo.Client) error {
 	for last := a.responses.lastResponse(); ; last = a.responses.lastResponse() {
 		if !sleep.For(ctx, time.Until(last.Add(a.Client.responseTime()))) {
 			return nil
+		}
+		if err := a.responses.unansweredFetches(a.Client.Timeout); err != nil {
+			return err
 		}
 		isSilent := func() bool { return a.responses.lastResponse().Equal(last) }
 		probing, cancel := context.WithTimeout(ctx, a.Client.Timeout)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -58,6 +59,38 @@ func TestAdviceAfterAResponse(t *testing.T) {
 			c.then(a)
 			if code := a.Report(t.Context(), c.err); code != ExitUnreachable || !strings.HasSuffix(printed.String(), "\n  "+c.want+"\n") {
 				t.Errorf("exit %d and %q, want %d and %q", code, &printed, ExitUnreachable, c.want)
+			}
+		})
+	}
+}
+
+func TestOnlyASeriesOfFailedFetchesEndsAConsumer(t *testing.T) {
+	const timeout = 6 * time.Second
+	type fetch struct {
+		after, takes time.Duration
+		err          error
+	}
+	hangs, closes := fetch{0, 2 * time.Second, os.ErrDeadlineExceeded}, fetch{3 * time.Second, 0, io.EOF}
+	for name, c := range map[string]struct {
+		fetches []fetch
+		fails   bool
+	}{
+		"no response":         {[]fetch{hangs, hangs, hangs}, true},
+		"closed connections":  {[]fetch{closes, closes, closes}, true},
+		"not yet":             {[]fetch{hangs, hangs}, false},
+		"a response between":  {[]fetch{hangs, hangs, {}, hangs, hangs}, false},
+		"a leader returns":    {[]fetch{hangs, hangs, {time.Minute, 0, io.EOF}}, false},
+		"a suspended command": {[]fetch{{0, time.Hour, os.ErrDeadlineExceeded}}, false},
+		"rebalances":          {[]fetch{hangs, {0, timeout, context.Canceled}}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var w responseWatcher
+			for _, f := range c.fetches {
+				time.Sleep(f.after + f.takes)
+				w.OnBrokerRead(kgo.BrokerMetadata{}, kmsg.Fetch.Int16(), 0, 0, f.takes, f.err)
+			}
+			if err := w.unansweredFetches(timeout); (err != nil) != c.fails {
+				t.Errorf("%s: %v", name, err)
 			}
 		})
 	}
