@@ -94,10 +94,12 @@ func benchRun(a *cli.App, kind bench.Kind, short, example string) *cobra.Command
 // runBench runs one benchmark and prints its report, even if the run failed. It returns an error if the run was
 // interrupted, had errors or found wrong data.
 func runBench(ctx context.Context, a *cli.App, kind bench.Kind, s bench.Settings) error {
+	stop := a.ExplainSlowEnd(ctx, "to get the last responses, check the data and clean up")
 	report, err := bench.Run(ctx, bench.Options{
 		Kind: kind, Settings: s, Brokers: a.Client.Brokers, Client: "oncelog " + cli.Version,
 		Dial: a.Dial, Timeout: a.Client.Timeout, Progress: terminal(a),
 	})
+	stop()
 	if errors.Is(err, bench.ErrSettings) || errors.Is(err, conformance.ErrRemote) {
 		return cli.Usage("%w", err)
 	}

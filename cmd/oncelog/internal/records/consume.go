@@ -197,6 +197,7 @@ func consume(ctx context.Context, a *cli.App, topics []string, f *consumeFlags) 
 	group := &member{app: a, group: f.group}
 	if f.group != "" {
 		opts = append(opts, group.options()...)
+		defer a.ExplainSlowEnd(ctx, "to commit the offsets and leave the group")()
 	}
 	client, err := a.Dial(ctx, opts...)
 	if err != nil {

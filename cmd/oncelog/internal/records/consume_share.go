@@ -45,6 +45,7 @@ func consumeShared(ctx context.Context, a *cli.App, topics []string, f *consumeF
 	if err := placeShareGroup(ctx, a, f); err != nil {
 		return err
 	}
+	defer a.ExplainSlowEnd(ctx, "to accept the printed records and leave the group")()
 	client, err := a.Dial(ctx)
 	if err != nil {
 		return err
