@@ -129,6 +129,9 @@ func missed(h History, f Floors, got Figures) []string {
 			ended++
 		case Kill:
 			kills++
+		case Full:
+			all = append(all, fmt.Sprintf("the run ended early, after %v, because its history had as many events as fit in memory; "+
+				"lower --duration, or run it with more memory", e.At.Round(time.Second)))
 		}
 	}
 	finish()

@@ -50,6 +50,8 @@ const (
 	Tolerate  Kind = "tolerate"  // anomalies named Value are reported, but do not fail the run
 	Complete  Kind = "complete"  // the history must have all final observations; a missing one makes it inconclusive
 	Minimums  Kind = "minimums"  // the run must reach Floors; otherwise it is inconclusive
+	Begin     Kind = "begin"     // the history is written while its run lasts; without a Minimums event, that run was killed
+	Full      Kind = "full"      // the run ends early, because the history has reached its limit; so it is inconclusive
 	Kill      Kind = "kill"      // a broker was killed or shut down
 	Fault     Kind = "fault"     // the fault Value starts on Process
 	Mishap    Kind = "mishap"    // the client fault Value hit Process or one of its requests
@@ -80,6 +82,7 @@ var kinds = []Kind{
 	Send, Ack, Fail, Include, End, Ended, Unsure, Grant, Poll, Read, Loss, Watermark, Commit, Committed, Position,
 	Own, Disown, Take, Pipeline, Left, Log, View, Round, Tolerate, Complete, Kill, Fault, Mishap, Zombie, Healed, bump,
 	Restart, Resumed, RestartFailed, TopicLost, Unread, Sharing, Acknowledge, Acknowledged, Disconnect, DeadLetter, Minimums,
+	Begin, Full,
 }
 
 // The values of a Mishap event.

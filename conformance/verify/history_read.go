@@ -26,7 +26,8 @@ func memoryFor(line []byte) int64 {
 }
 
 // ReadHistory reads a history with one line of JSON for each event, as Write or another program wrote it. An unknown
-// kind or field is an error, because the checks would silently ignore its information.
+// kind or field is an error, because the checks would silently ignore its information. The history of a
+// run that was killed gets an Unread event, and its last line may be cut off.
 func ReadHistory(r io.Reader) (History, error) { return ReadHistoryWithin(r, math.MaxInt64) }
 
 // ReadHistoryWithin is like ReadHistory, but fails with ErrTooLarge if judging the history would need
@@ -42,12 +43,26 @@ func ReadHistoryWithin(r io.Reader, memory int64) (History, error) {
 			continue
 		}
 		e, err := decodeEvent(line)
+		if err != nil && i == len(lines)-1 && h.wasKilled() {
+			break
+		}
 		if err != nil {
 			return nil, &textfile.LineError{Line: i + 1, Err: err}
 		}
 		h, lines[i] = append(h, e), nil
 	}
+	if h.wasKilled() {
+		h = append(h, Event{Kind: Unread})
+	}
 	return h, nil
+}
+
+// wasKilled reports whether h was written while its run lasted, and lacks the event with which that run ends.
+func (h History) wasKilled() bool {
+	for range h.each(Minimums) {
+		return false
+	}
+	return len(h) > 0 && h[0].Kind == Begin
 }
 
 // readLines returns the lines of a history without surrounding space, if their events fit in memory.

@@ -26,7 +26,7 @@ func TestSavedHistoriesStayReadable(t *testing.T) {
 	written = append(written, `{"kind":"dead-letter","at":9,"topic":"t","value":"a","group":"g","deliveries":1,"type":"reject"}`+"\n"...)
 	written = append(written, `{"kind":"bump","at":10,"since":3,"process":"t/0","producer_id":2,"epoch":1,"error":"fenced"}`+"\n"...)
 	written = append(written, `{"kind":"minimums","at":10,"minimums":{"acked":20,"faults":{"kill-leader":1}}}`+"\n"...)
-	for _, kind := range []string{"restart", "resumed", "restart-failed", "topic-lost", "unread"} {
+	for _, kind := range []string{"restart", "resumed", "restart-failed", "topic-lost", "unread", "begin", "full"} {
 		written = append(written, `{"kind":"`+kind+`","at":11}`+"\n"...)
 	}
 	h, err := ReadHistory(bytes.NewReader(written))

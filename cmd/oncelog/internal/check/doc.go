@@ -5,6 +5,7 @@
 //	conformance_report.go    conformance report, diff, matrix, explain and record
 //	verify.go                oncelog verify, with check; prints verdicts
 //	verify_run.go            verify run
+//	verify_history.go        its limit of events, and the file of its history
 //	verify_acks.go           compares what each level of acks loses
 //	chaos.go                 verify chaos
 //	chaos_dir.go             its directory

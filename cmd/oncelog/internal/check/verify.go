@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/internal/manual"
-	"github.com/oncelog/oncelog/internal/memory"
 )
 
 // VerifyCommand returns the command "oncelog verify".
@@ -40,10 +38,8 @@ proven, because the history has no round event or misses the minimums of its run
 check was given up or could not decide, because its restarts failed, or because it does not
 fit in memory.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			usable := memory.Free(os.DirFS("/")) / 5 * 4 // the rest is for gaps in the heap
-			if os.Getenv("GOMEMLIMIT") == "" {
-				defer debug.SetMemoryLimit(debug.SetMemoryLimit(usable))
-			}
+			usable, release := claimMemory()
+			defer release()
 			history, err := readHistory(args[0], usable)
 			if err != nil {
 				return err

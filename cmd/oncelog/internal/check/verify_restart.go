@@ -40,11 +40,12 @@ func (f *runFlags) openBrokers(ctx context.Context, a *cli.App) (*conformance.Re
 
 // A restartLoop restarts brokers while the clients work, and records that in the history.
 type restartLoop struct {
-	brokers  *conformance.Restarter
-	recorder *verify.Recorder
-	floors   verify.Floors // of one round
-	random   *rand.Rand
-	logf     func(string, ...any)
+	brokers   *conformance.Restarter
+	recorder  *verify.Recorder
+	floors    verify.Floors // of one round
+	random    *rand.Rand
+	logf      func(string, ...any)
+	maxEvents int // no further restart begins once the history has so many; 0 means no limit
 }
 
 // A lostTopicsError lists the topics with acknowledged records that no broker has after a restart.
@@ -58,7 +59,7 @@ func (e lostTopicsError) Error() string {
 // It reports whether all brokers respond in the end, and whether they have lost a topic.
 func (f *runFlags) restartBrokers(ctx context.Context, recorder *verify.Recorder, logf func(string, ...any)) (respond, lost bool) {
 	loop := restartLoop{
-		brokers: f.target, recorder: recorder, logf: logf,
+		brokers: f.target, recorder: recorder, logf: logf, maxEvents: f.maxEvents,
 		floors: verify.FloorsOf(f.workloads, verify.Mishaps{}, 1), random: rand.New(rand.NewPCG(f.seed, 0)),
 	}
 	err := loop.run(ctx, f.time)
@@ -101,6 +102,10 @@ func (l *restartLoop) run(ctx context.Context, duration time.Duration) error {
 			return ctx.Err()
 		}
 		if n > 1 && time.Now().After(end) {
+			return nil
+		}
+		if n > 1 && l.maxEvents > 0 && l.recorder.Tally().Events >= l.maxEvents {
+			l.recorder.Add(verify.Event{Kind: verify.Full})
 			return nil
 		}
 		err := l.restart(ctx, n)

@@ -2,6 +2,7 @@ package check
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,6 +36,7 @@ type runFlags struct {
 	settle    time.Duration
 	tolerate  []string
 	lateGiven bool // --late is on the command line
+	maxEvents int  // the run ends early when its history has so many
 	verify.Mishaps
 
 	start   string
@@ -61,6 +64,8 @@ transactions), idem (idempotent producers), fence (two instances of one transact
 id), abort (most transactions are aborted or abandoned), churn (group members come
 and go), upgrade (five members of a group change to the new group protocol and back, one
 by one), share (ten workers of a share group; some are slow, and some records always fail).
+
+A run ends early, with exit code 4, when its history has as many events as fit in memory.
 
 The manual has the anomalies, the reason why lso-above-hw is tolerated, and the format of
 the history: ` + manual.URL + `reference/verify.md
@@ -92,7 +97,7 @@ two keep the history.`,
 	flags.DurationVar(&f.settle, "settle", ChaosSettle,
 		"how long after its timeout an abandoned transaction may stay open; Apache Kafka looks every 10 s")
 	flags.StringSliceVar(&f.tolerate, "tolerate", []string{"lso-above-hw"}, "list these anomalies, but do not fail")
-	flags.StringVar(&f.history, "history", "", "write the history to this file, one JSON object a line")
+	flags.StringVar(&f.history, "history", "", "write the history to this file while the run lasts, one JSON object a line")
 	flags.StringVar(&f.view, "view", "", "also draw one committed offset, as an HTML page in this file")
 	flags.BoolVar(&f.keep, "keep", false, "do not delete the topics and groups of the run")
 	flags.StringVar(&f.start, "start", "",
@@ -176,24 +181,35 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) (err error) {
 	if err := f.checkUnused(ctx); err != nil {
 		return err
 	}
+	return f.runAndJudge(ctx, a, level, logf)
+}
+
+// runAndJudge runs the workloads against brokers with the given transaction.version, and reports the verdict.
+func (f *runFlags) runAndJudge(ctx context.Context, a *cli.App, level int16, logf func(string, ...any)) error {
+	usable, release := claimMemory()
+	defer release()
+	f.maxEvents = eventLimit(usable)
+	logf("the clients work for %v, or until the history has %d events", f.time, f.maxEvents)
 	recorder := verify.NewRecorder()
+	finish, err := streamHistory(f.history, recorder)
+	if err != nil {
+		return cli.Usage("--history: %w", err)
+	}
 	rounds, err := f.run(ctx, recorder, level, logf)
 	history := finishHistory(recorder, f.floors(level, rounds), err)
-	if rounds == 0 {
+	unsaved := cli.NotSaved(finish())
+	if err = errors.Join(err, unsaved); rounds == 0 {
 		return err // the run did not start
-	}
-	if ctx.Err() != nil && f.history != "" {
-		err = errors.Join(err, cli.NotSaved(writeFile(f.history, history.Write)))
 	}
 	if ctx.Err() != nil {
 		return errors.Join(ctx.Err(), err) // an interrupted run has no verdict
 	}
 	if errors.Is(err, verify.ErrLogsNotRead) && f.restart == nil {
-		return f.notJudged(history)
+		return cmp.Or(unsaved, f.notJudged(history))
 	}
 	verdict := verify.Judge(history, history.Floors())
-	if f.history != "" || (err == nil || f.restart != nil) && len(verdict.Anomalies)+len(verdict.NotJudged) > 0 {
-		err = errors.Join(err, f.write(history))
+	if (err == nil || f.restart != nil) && len(verdict.Anomalies)+len(verdict.NotJudged) > 0 {
+		err = errors.Join(err, f.keepHistory(history))
 	}
 	if f.view != "" {
 		err = errors.Join(err, writeView(f.view, history, logf))
@@ -231,24 +247,11 @@ func (f *runFlags) lateNote(level int16) string {
 // notJudged saves the history of a run whose broker stopped responding before its logs were read, and returns an
 // cli.ExitIncomplete error.
 func (f *runFlags) notJudged(history verify.History) error {
-	if err := f.write(history); err != nil {
+	if err := f.keepHistory(history); err != nil {
 		return fmt.Errorf("keep the history: %w", err)
 	}
 	return cli.Failed(cli.ExitIncomplete, "not judged: the broker stopped responding before its logs were read; "+
 		"the history up to there is in %s, and the topics oncelog-verify-%x-... may still exist", f.history, f.seed)
-}
-
-// write writes the history to the file that --history names. Without --history, it creates a temporary file.
-func (f *runFlags) write(history verify.History) error {
-	if f.history != "" {
-		return writeFile(f.history, history.Write)
-	}
-	file, err := os.CreateTemp("", "oncelog-verify-*.jsonl")
-	if err != nil {
-		return err
-	}
-	f.history = file.Name()
-	return errors.Join(history.Write(file), file.Close())
 }
 
 // run runs the workloads for --duration, records their history, and returns the number of rounds, the periods of
@@ -293,9 +296,20 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, level int
 	return rounds, err
 }
 
-// runRounds lets the clients work for --duration, begins a round every runRound, and returns the number of rounds.
+// runRounds lets the clients work for --duration or until the history is full, begins a round every runRound, and returns
+// the number of rounds.
 func (f *runFlags) runRounds(ctx context.Context, recorder *verify.Recorder, logf func(string, ...any)) (rounds int) {
 	f.warm(ctx, recorder)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	watcher.Go(func() {
+		if recorder.Await(ctx, func(t verify.Tally) bool { return t.Events >= f.maxEvents }) == nil {
+			recorder.Add(verify.Event{Kind: verify.Full})
+			stop()
+		}
+	})
 	end := time.NewTimer(f.time)
 	defer end.Stop()
 	round := time.NewTicker(min(runRound, f.time))
