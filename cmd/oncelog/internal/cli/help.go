@@ -102,7 +102,11 @@ func writeFlags(w io.Writer, title string, flags *pflag.FlagSet) (secure bool) {
 			secure = true
 			return
 		}
-		shown.AddFlag(f)
+		plain := *f
+		if f.Value.Type() == "bool" {
+			plain.Value = struct{ pflag.Value }{f.Value} // without IsBoolFlag, pflag does not add [=true|false] to each name
+		}
+		shown.AddFlag(&plain)
 	})
 	if shown.HasAvailableFlags() {
 		fmt.Fprintf(w, "\n%s\n%s", title, shown.FlagUsagesWrapped(LineWidth))
