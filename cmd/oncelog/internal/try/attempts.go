@@ -44,7 +44,7 @@ func (p *repetition) asideDir() string { return p.dir + "-aside" }
 
 // repeat reruns the program under test with the injected failure f, or with its fallback atCommit, and with p.forced if
 // these do no harm. It returns the attempt that reproduced the original harm, such as lost or duplicate records, or else
-// one of f that did other harm, or else the last one of f. The files of that attempt are left in p.dir.
+// the first that did other harm, or else the last one of f. The files of that attempt are left in p.dir.
 func (p *repetition) repeat(ctx context.Context, f, atCommit plan.Failure) (verdict.Run, error) {
 	r := p.reproduce(ctx, f, atCommit)
 	isHarmless := r.Outcome == verdict.Kept && p.other == nil
@@ -136,7 +136,7 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit plan.Failure) (r v
 // keepHarm saves r and its files if it is the first attempt in which the program under test broke a delivery guarantee,
 // so that later attempts cannot hide it.
 func (p *repetition) keepHarm(r verdict.Run) error {
-	if r.Outcome != verdict.Broken || p.other != nil {
+	if r.Outcome != verdict.Broken || p.other != nil && p.other.Outcome == verdict.Broken {
 		return nil
 	}
 	return p.setAside(r)

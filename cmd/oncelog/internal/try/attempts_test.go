@@ -84,7 +84,7 @@ func TestAttempts(t *testing.T) {
 	}
 }
 
-// A rebalance that did its harm by chance is repeated at a held write. If that does not do the same harm, the result is that
+// A rebalance that did its harm by chance is repeated at a held write. If that does no harm either, the result is that
 // of the original failure.
 func TestARaceIsForcedIfItDoesNotRecur(t *testing.T) {
 	byChance, forced := plan.Failure{Act: "rebalance-amid-input"}, plan.Failure{Act: plan.RebalancePastWrite}
@@ -100,7 +100,8 @@ func TestARaceIsForcedIfItDoesNotRecur(t *testing.T) {
 		"a loss is forced":        {'l', "kkkkl", 5, 5, forced},
 		"repaired":                {'d', "k", 6, 3, byChance},
 		"the write is missed":     {'d', "kkkm", 6, 3, byChance},
-		"other harm at the write": {'d', "kkkl", 6, 3, byChance},
+		"other harm at the write": {'d', "kkkl", 6, 4, forced},
+		"other harm only once":    {'d', "kkkklk", 6, 5, forced},
 		"other harm by chance":    {'d', "klkd", 3, 2, byChance},
 	} {
 		p, made := scripted(t, outcomes[c.was], c.script)
