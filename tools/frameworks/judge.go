@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/tools/internal/tryexit"
 	"github.com/oncelog/oncelog/tools/try/conditions"
 )
 
@@ -74,7 +75,7 @@ func (j *judge) try(ctx context.Context, f *framework, dir, program string, seed
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	switch {
+	switch err = tryexit.Check(out, err); {
 	case ctx.Err() != nil:
 		return verdict{}, context.Cause(ctx)
 	case err != nil && within.Err() != nil:

@@ -20,7 +20,7 @@ func TestARunOfATryIsShown(t *testing.T) {
 			Doubled json.Number `json:"doubled_run"`
 		}
 	}
-	tries(t, dir, "--input", "orders", "--", "sh", "billing.sh")
+	tries(t, dir, 1, "--input", "orders", "--", "sh", "billing.sh")
 	files, err := filepath.Glob(filepath.Join(dir, ".oncelog", "try", "*", "result.json"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("the results are %v, %v", files, err)
@@ -37,7 +37,7 @@ func TestARunOfATryIsShown(t *testing.T) {
 		"doubled": {result.Effects[0].Doubled.String(), "in receipts twice", "again"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, address, found := strings.Cut(string(tries(t, dir, "show", c.run)), "file://")
+			_, address, found := strings.Cut(string(tries(t, dir, 0, "show", c.run)), "file://")
 			if !found {
 				t.Fatalf("run %q has no page", c.run)
 			}

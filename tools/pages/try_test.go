@@ -14,8 +14,8 @@ const billing = `oncelog consume orders --group billing --format '%k paid\n' -b 
   oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"
 `
 
-// tries writes billing.sh to dir, runs oncelog try there with oncelog in PATH, and returns its output.
-func tries(t *testing.T, dir string, args ...string) []byte {
+// tries writes billing.sh to dir, runs oncelog try there with oncelog in PATH, and returns its output. It must exit with code.
+func tries(t *testing.T, dir string, code int, args ...string) []byte {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(dir, "billing.sh"), []byte(billing), 0o600); err != nil {
 		t.Fatal(err)
@@ -24,8 +24,8 @@ func tries(t *testing.T, dir string, args ...string) []byte {
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(oncelog(t))+string(os.PathListSeparator)+os.Getenv("PATH"))
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v: %v\n%s", args, err, out)
+	if cmd.ProcessState.ExitCode() != code {
+		t.Fatalf("%v: %v, want exit code %d\n%s", args, err, code, out)
 	}
 	return out
 }
@@ -34,7 +34,7 @@ func tries(t *testing.T, dir string, args ...string) []byte {
 func tried(t *testing.T) page {
 	t.Helper()
 	dir := t.TempDir()
-	tries(t, dir, "--input", "orders", "--html", "report.html", "--", "sh", "billing.sh")
+	tries(t, dir, 1, "--input", "orders", "--html", "report.html", "--", "sh", "billing.sh")
 	return page{"try", fileURL(filepath.Join(dir, "report.html"))}
 }
 

@@ -21,4 +21,7 @@ cat >billing.sh <<'PROGRAM'
 oncelog consume orders --group billing --format '%k paid\n' -b "$KAFKA_BOOTSTRAP_SERVERS" |
   oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"
 PROGRAM
-oncelog try --input orders --runs 4 -- sh billing.sh
+code=0
+oncelog try --input orders --runs 4 -- sh billing.sh | tee verdict.txt || code=$?
+test $code -eq 1 || test $code -eq 4 # it can lose records, but four runs may not show that
+grep -q 'The verdict counts' verdict.txt

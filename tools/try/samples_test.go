@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/oncelog/oncelog/tools/internal/tryexit"
 )
 
 var (
@@ -226,7 +228,7 @@ func failsAgain(t *testing.T, oncelog, dir string, first *tried) bool {
 	return same
 }
 
-// run runs a shell command in dir, and returns its output and its peak memory in bytes.
+// run runs a shell command with oncelog try in dir, and returns its output and its peak memory in bytes.
 func run(t *testing.T, dir, command string) (out []byte, peak int) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -242,7 +244,7 @@ func run(t *testing.T, dir, command string) (out []byte, peak int) {
 	for {
 		select {
 		case err := <-done:
-			if err != nil {
+			if err := tryexit.Check(stdout.Bytes(), err); err != nil {
 				t.Fatalf("%s: %v\n%s", command, err, stderr.Bytes())
 			}
 			return stdout.Bytes(), peak

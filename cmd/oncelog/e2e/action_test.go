@@ -129,8 +129,8 @@ func TestActionTriesAProgram(t *testing.T) {
 		!strings.Contains(summary, "holds only so far") {
 		t.Errorf("the summary is %q", summary)
 	}
-	if out, err := run.step(t, "TRY=--input orders"+program); err != nil {
-		t.Errorf("without --expect: %v\n%s", err, out)
+	if out, err := run.step(t, "TRY=--help"); err != nil {
+		t.Errorf("oncelog exits with 0, but the step ends with %v:\n%s", err, out)
 	}
 	out, err = run.step(t, "TRY=--runs 2 -- no-such-program")
 	if err == nil || !strings.Contains(run.read(t, "summary"), "cannot start no-such-program") {

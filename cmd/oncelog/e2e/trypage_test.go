@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestTryPage checks that the shell commands of the tutorial in docs/guides/try.md succeed and print the expected verdict: the
-// example program has no delivery guarantee.
+// TestTryPage checks that the shell commands of the tutorial in docs/guides/try.md print the expected verdict: the
+// example program has no delivery guarantee, so its try exits with 1. The other commands must succeed.
 func TestTryPage(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -27,6 +27,8 @@ func TestTryPage(t *testing.T) {
 		switch {
 		case strings.HasPrefix(line, "```"):
 			inside = line == "```sh\n"
+		case inside && strings.HasPrefix(line, "oncelog try --input"):
+			script += strings.TrimSpace(line) + ` || echo "exit code $?"` + "\n"
 		case inside:
 			script += line
 		}
@@ -46,7 +48,7 @@ func TestTryPage(t *testing.T) {
 	out, err := shell.CombinedOutput()
 	for _, want := range []string{
 		"24 records in, 24 out", "NO GUARANTEE   records were lost in ", "never reached PAYMENTS_URL", "there was no Idempotency-Key",
-		"run 2: ", "run 0: no failure",
+		"exit code 1\n", "run 2: ", "run 0: no failure",
 	} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the tutorial does not print %q", want)

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/oncelog/oncelog/tools/internal/tryexit"
 )
 
 const (
@@ -79,7 +81,7 @@ func (j *judge) try(ctx context.Context, c combination, dir string) (v verdict, 
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it stops the consumer
 	cmd.WaitDelay = time.Minute
 	out, err := cmd.Output()
-	if err != nil {
+	if err := tryexit.Check(out, err); err != nil {
 		return v, fmt.Errorf("no verdict: %w: %s", err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return v, json.Unmarshal(out, &v)

@@ -60,14 +60,20 @@ func (u *user) command(args ...string) *exec.Cmd {
 // run runs the program with the given standard input, and returns its standard output. It must succeed.
 func (u *user) run(input string, args ...string) string {
 	u.Helper()
+	return u.runWithCode(0, input, args...)
+}
+
+// runWithCode is like run for a command that must exit with the given code.
+func (u *user) runWithCode(code int, input string, args ...string) string {
+	u.Helper()
 	var out, log bytes.Buffer
 	cmd := u.command(args...)
 	cmd.Stdin = strings.NewReader(input)
 	cmd.Stdout, cmd.Stderr = &out, &log
 	ctx, cancel := context.WithTimeout(u.Context(), hangs)
 	defer cancel()
-	if err := procgroup.Run(ctx, cmd); err != nil {
-		u.Fatalf("oncelog %s: %v\n%s%s", strings.Join(args, " "), cmp.Or(ctx.Err(), err), &out, &log)
+	if err := procgroup.Run(ctx, cmd); cmd.ProcessState.ExitCode() != code || code == 0 && err != nil {
+		u.Fatalf("oncelog %s: %v, want exit code %d\n%s%s", strings.Join(args, " "), cmp.Or(ctx.Err(), err), code, &out, &log)
 	}
 	return out.String()
 }

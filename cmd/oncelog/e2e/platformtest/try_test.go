@@ -84,7 +84,8 @@ func try(u *user) {
 		u.Fatal(err)
 	}
 	query := func(text string) string { return fmt.Sprintf(`"%s" %s "%s"`, self, sampleArgument, text) }
-	out := u.run("", "try", "--input", "orders", "--records", "4", "--runs", "3", "--own-folder", "-o", "json",
+	const incomplete = 4 // because of --runs
+	out := u.runWithCode(incomplete, "", "try", "--input", "orders", "--records", "4", "--runs", "3", "--own-folder", "-o", "json",
 		"--before", query(deleteQuery), "--effects", query(selectQuery), "--", self, sampleArgument)
 	var result struct {
 		Effects   []struct{ Lost, Doubled int }

@@ -217,7 +217,7 @@ func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 func TestBadRecordsAreInEachReport(t *testing.T) {
 	bad := &verdict.BadRecords{Run: 3, Outcome: verdict.BadStops, Lost: []string{"order-9"}, What: "It stops at <order-8>.", Advice: "Go on."}
 	r := &verdict.Result{BadRecords: bad}
-	for expected, failures := range map[verdict.Guarantee]int{"": 0, verdict.AtMostOnce: 0, verdict.AtLeastOnce: 1,
+	for expected, failures := range map[verdict.Guarantee]int{"": 1, verdict.AtMostOnce: 0, verdict.AtLeastOnce: 1,
 		verdict.EffectivelyOnce: 1} {
 		var cases strings.Builder
 		if err := report.JUnit(r, &cases, expected); err != nil {

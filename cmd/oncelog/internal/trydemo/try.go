@@ -79,10 +79,11 @@ the verdict. With --transactional-input, it counts in the verdict.
 With --bad-records, it also says what the program does with records that it cannot read:
 stop, skip them, put them aside, or lose others. The guarantee is judged without them.
 
-Exit codes: 0: the guarantee of --expect was shown, or nothing was expected. 1: the
-guarantee is worse, a value differs, the program stops, or it could not be tried; or it must
-lose no records, but writes a topic with acks=0 or acks=1, or bad records kept it from
-processing good ones. 4: the guarantee of --expect holds only so far, as with a small --runs.`,
+Exit codes: 0: the guarantee of --expect was shown; without --expect, no run did more harm
+than duplicates. 1: the guarantee is worse, a value differs, the program stops, or it could
+not be tried; or it must lose no records, but bad records kept it from processing good ones;
+or --expect forbids losses, and it writes a topic with acks=0 or acks=1. 4: the verdict is
+incomplete, as with a small --runs.`,
 		Example: `  oncelog try --input orders --calls PAYMENTS_URL -- python billing.py
   oncelog try --input orders --expect at-least-once -- java -jar app.jar {brokers}
   oncelog try --post http://localhost:8080/orders --output orders -- ./api
@@ -153,7 +154,8 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 		"the input topics are written in transactions: count the runs with such input in the verdict and the exit code")
 	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: each kind at the writes and the commit of a record)")
 	flags.Uint64Var(&f.Seed, "seed", 1, "choose other failures")
-	flags.StringVar(&f.expect, "expect", "", "fail unless the program is at-most-once, at-least-once or effectively-once")
+	flags.StringVar(&f.expect, "expect", "",
+		"fail unless the program is at-most-once, at-least-once or effectively-once (default: allow only duplicates)")
 	flags.StringVar(&f.junit, "junit", "", "write the result as JUnit XML to this file")
 	flags.StringVar(&f.html, "html", "", "write a report to this file")
 }
@@ -268,21 +270,26 @@ func runTry(ctx context.Context, a *cli.App, f *tryFlags) error {
 		}
 		return err
 	}
-	if err := printTry(a, r, f); err != nil || f.expect == "" {
+	if err := printTry(a, r, f); err != nil {
 		return err
 	}
 	return checkExpected(r, verdict.Guarantee(f.expect))
 }
 
-// checkExpected returns an error with the exit code of --expect, unless r shows the expected guarantee.
+// checkExpected returns an error with the exit code of the verdict, unless r shows the expected guarantee.
+// If expected is "", r must be complete, and have no harm but duplicates.
 func checkExpected(r *verdict.Result, expected verdict.Guarantee) error {
 	if why := r.Fails(expected); why != "" {
 		return cli.Failed(cli.ExitFailed, "%s", why)
 	}
-	if why := r.Unproven(expected); why != "" {
+	switch why := r.Unproven(expected); {
+	case why == "":
+		return nil
+	case expected == "":
+		return cli.Failed(cli.ExitIncomplete, "the verdict is incomplete. %s", why)
+	default:
 		return cli.Failed(cli.ExitIncomplete, "--expect %s holds only so far. %s", expected, why)
 	}
-	return nil
 }
 
 // printTry prints the result of oncelog try as text or JSON, and writes the --junit and --html reports if they were requested.

@@ -19,7 +19,10 @@ type shownTry struct {
 	receipts, log int              // the results that the record has too many
 	untried       int
 	cutShort      bool
-	badUnknown    bool
+	bad           *verdict.BadRecords
+	lacks         judge.Situations
+	stop          *judge.Stop
+	wrong         []judge.Wrong // further harm
 }
 
 func (c shownTry) result() *verdict.Result {
@@ -34,37 +37,45 @@ func (c shownTry) result() *verdict.Result {
 	}
 	run := verdict.Run{N: 1, Failure: plan.Failure{Act: plan.KillBefore}, Outcome: verdict.Kept, WaitCutShort: c.cutShort}
 	run.Apply(e)
-	run.Situations = map[string]judge.Situations{"receipts": judge.CrashBeforeWrite | judge.CrashAfterWrite}
+	run.Situations = map[string]judge.Situations{"receipts": (judge.CrashBeforeWrite | judge.CrashAfterWrite) &^ c.lacks}
+	run.Stops, run.Effects = c.stop, append(run.Effects, c.wrong...)
 	r := &verdict.Result{Tried: []verdict.Run{run}, Planned: 1 + c.untried, Learned: plan.Learned{Yields: e.Usual}}
 	r.Settings.Inputs = []string{"orders"}
 	r.Effects, r.Runs = verdict.Tally(r.Learned.JudgedYields(), r.Tried)
 	r.LeaveOpen()
 	r.RequireEvidence()
 	r.Qualify()
-	if c.badUnknown {
-		r.BadRecords = &verdict.BadRecords{Outcome: verdict.BadUnknown}
-	}
+	r.BadRecords = c.bad
 	return r
 }
 
 func TestExpectSucceedsOnlyIfTheGuaranteeWasShown(t *testing.T) {
 	for name, c := range map[string]struct {
 		shownTry
-		codes string // of at-most-once, at-least-once and effectively-once
+		codes string // of at-most-once, at-least-once, effectively-once, and without --expect
 	}{
-		"no harm":                          {shownTry{acks: map[string]int16{"receipts": -1}}, "000"},
-		"acks=0":                           {shownTry{acks: map[string]int16{"receipts": 0}}, "011"},
-		"acks=1":                           {shownTry{acks: map[string]int16{"receipts": 1}}, "011"},
-		"weak acks elsewhere":              {shownTry{acks: map[string]int16{"receipts": -1, "metrics": 0, "log": 1}}, "000"},
-		"untried failures":                 {shownTry{untried: 3}, "444"},
-		"a duplicate, and untried ones":    {shownTry{untried: 3, receipts: 1}, "141"},
-		"a wait that was cut short":        {shownTry{cutShort: true}, "044"},
-		"bad records that were not judged": {shownTry{badUnknown: true}, "044"},
-		"a duplicate in an inferred topic": {shownTry{log: 1}, "000"},
-		"a loss in an inferred topic":      {shownTry{log: -1}, "011"},
+		"no harm":                          {shownTry{acks: map[string]int16{"receipts": -1}}, "0000"},
+		"acks=0":                           {shownTry{acks: map[string]int16{"receipts": 0}}, "0110"},
+		"acks=1":                           {shownTry{acks: map[string]int16{"receipts": 1}}, "0110"},
+		"weak acks elsewhere":              {shownTry{acks: map[string]int16{"receipts": -1, "metrics": 0, "log": 1}}, "0000"},
+		"untried failures":                 {shownTry{untried: 3}, "4444"},
+		"a duplicate":                      {shownTry{receipts: 1}, "1010"},
+		"a duplicate, and untried ones":    {shownTry{untried: 3, receipts: 1}, "1414"},
+		"a loss":                           {shownTry{receipts: -1}, "0111"},
+		"a loss, and untried ones":         {shownTry{untried: 3, receipts: -1}, "4111"},
+		"a wait that was cut short":        {shownTry{cutShort: true}, "0444"},
+		"bad records that were not judged": {shownTry{bad: &verdict.BadRecords{Outcome: verdict.BadUnknown}}, "0444"},
+		"bad records that lose others":     {shownTry{bad: &verdict.BadRecords{Lost: []string{"a"}}}, "0111"},
+		"a duplicate in an inferred topic": {shownTry{log: 1}, "0000"},
+		"a loss in an inferred topic":      {shownTry{log: -1}, "0111"},
+		"no evidence on duplicates":        {shownTry{lacks: judge.CrashAfterWrite}, "1014"},
+		"no evidence on losses":            {shownTry{lacks: judge.CrashBeforeWrite}, "0114"},
+		"a stop":                           {shownTry{stop: &judge.Stop{Record: "a"}}, "1111"},
+		"another value":                    {shownTry{wrong: []judge.Wrong{{Effect: "receipts", Differs: []string{"a"}}}}, "1111"},
+		"an aborted record":                {shownTry{wrong: []judge.Wrong{{Effect: "receipts", Aborted: []string{"a"}}}}, "1111"},
 	} {
 		r, codes := c.result(), ""
-		for _, expected := range []verdict.Guarantee{verdict.AtMostOnce, verdict.AtLeastOnce, verdict.EffectivelyOnce} {
+		for _, expected := range []verdict.Guarantee{verdict.AtMostOnce, verdict.AtLeastOnce, verdict.EffectivelyOnce, ""} {
 			code := cli.ExitOK
 			if err := checkExpected(r, expected); err != nil {
 				code = cli.ExitCode(t.Context(), err)
@@ -85,6 +96,21 @@ func TestALossInAnInferredTopicNamesTheWayOutForALog(t *testing.T) {
 	for c, want := range map[*shownTry]bool{{log: -1}: true, {receipts: -1}: false} {
 		if why := c.result().Fails(verdict.AtLeastOnce); why == "" || strings.Contains(why, "--match") != want {
 			t.Errorf("%+v: %q", c, why)
+		}
+	}
+}
+
+func TestARepeatedRunSucceedsOnlyIfItShowsEveryRecordOnce(t *testing.T) {
+	for want, run := range map[int]verdict.Run{
+		cli.ExitOK: {Outcome: verdict.Kept}, cli.ExitFailed: {Outcome: verdict.Broken},
+		cli.ExitIncomplete: {Outcome: verdict.Kept, WaitCutShort: true},
+	} {
+		code := cli.ExitOK
+		if err := checkRepeated(&run); err != nil {
+			code = cli.ExitCode(t.Context(), err)
+		}
+		if code != want {
+			t.Errorf("%q exits with %d, want %d", run.Result(), code, want)
 		}
 	}
 }

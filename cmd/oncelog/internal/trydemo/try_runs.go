@@ -36,7 +36,8 @@ happens at the same step. If a rebalance does no harm this time, it is also trie
 a write that is held for longer. Use it to see whether a change has helped.
 
 Exit codes: 0: every record was processed once. 1: records were lost or duplicated again, a
-value differs, the program stops, or the run could not be judged.
+value differs, the program stops, or the run could not be judged. 4: no commit came in time,
+so a restart may have hidden a loss.
 For the run with bad records: 0: all good records were processed.`,
 		Example: "  oncelog try again 17",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -136,10 +137,21 @@ func tryAgain(ctx context.Context, a *cli.App, r *verdict.Result, n int) error {
 			err = tryPage(a, r, n, &run, false)
 		}
 	}
-	if err == nil && run.Outcome != verdict.Kept {
-		err = cli.Failed(cli.ExitFailed, "run %d: %s", n, run.Result())
+	if err != nil {
+		return err
 	}
-	return err
+	return checkRepeated(&run)
+}
+
+// checkRepeated returns an error with the exit code of a repeated run, unless it shows that every record was processed once.
+func checkRepeated(run *verdict.Run) error {
+	switch {
+	case run.Outcome != verdict.Kept:
+		return cli.Failed(cli.ExitFailed, "run %d: %s", run.N, run.Result())
+	case run.WaitCutShort:
+		return cli.Failed(cli.ExitIncomplete, "run %d: %s", run.N, run.Result())
+	}
+	return nil
 }
 
 // attempts returns a progress callback that prints which attempt to repeat the numbered run of oncelog try is in

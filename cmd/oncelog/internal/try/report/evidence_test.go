@@ -11,7 +11,7 @@ import (
 func TestEachReportNamesMissingEvidence(t *testing.T) {
 	r, _ := qualified(nil) // No crash follows a write.
 	r.RequireEvidence()
-	for expected, fails := range map[verdict.Guarantee]bool{"": false, verdict.AtLeastOnce: false, verdict.EffectivelyOnce: true} {
+	for expected, fails := range map[verdict.Guarantee]bool{"": true, verdict.AtLeastOnce: false, verdict.EffectivelyOnce: true} {
 		var text, page, cases strings.Builder
 		Write(r, &text)
 		if err := errors.Join(HTML(r, &page, nil), JUnit(r, &cases, expected)); err != nil {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -10,7 +11,7 @@ import (
 )
 
 // JUnit writes the result as JUnit XML: a suite for each output of the program, and a test for each run. A test fails
-// if the run breaks the expected delivery guarantee; "" expects none.
+// if the run breaks the expected delivery guarantee; "" allows only duplicates.
 func JUnit(r *verdict.Result, w io.Writer, expected verdict.Guarantee) error {
 	root := junit.Suites{Time: junit.Seconds(r.Seconds)}
 	for i := range r.Effects {
@@ -20,14 +21,15 @@ func JUnit(r *verdict.Result, w io.Writer, expected verdict.Guarantee) error {
 		root.Suites = append(root.Suites, badRecordsSuite(bad, r, expected))
 	}
 	if r.Transactions != nil {
-		root.Suites = append(root.Suites, transactionsSuite(r, expected))
+		root.Suites = append(root.Suites, transactionsSuite(r))
 	}
 	if r.DuplicateEvent != nil {
 		root.Suites = append(root.Suites, duplicateEventSuite(r))
 	}
-	if why := r.Unproven(expected); why != "" && expected != "" && r.Fails(expected) == "" {
+	if why := r.Unproven(expected); why != "" && r.Fails(expected) == "" {
 		const name = "oncelog try --expect"
-		c := junit.Case{Name: string(expected) + " holds only so far", ClassName: name, Failure: &junit.Message{Message: why}}
+		title := cmp.Or(string(expected), "the verdict") + " holds only so far"
+		c := junit.Case{Name: title, ClassName: name, Failure: &junit.Message{Message: why}}
 		root.Suites = append(root.Suites, junit.Suite{Name: name, Timestamp: r.Began.Format(junit.Timestamp), Cases: []junit.Case{c}})
 	}
 	return junit.Write(w, root)
@@ -52,7 +54,7 @@ func junitSuite(r *verdict.Result, e *verdict.Effect, expected verdict.Guarantee
 		}
 		if run.Unconfirmed {
 			c.Skipped = &junit.Message{Message: run.Result()}
-		} else if verdict.Breaks(&wrong, expected) || expected != "" && !e.Inferred && (run.Stops != nil || run.FailsUnfinished()) {
+		} else if verdict.Breaks(&wrong, expected) || !e.Inferred && (run.Stops != nil || run.FailsUnfinished()) {
 			c.Skipped = nil
 			c.Failure = &junit.Message{Message: c.Output, Text: advice(run, r.Settings.AgainCommand(run.N))}
 		}

@@ -29,12 +29,12 @@ func transactionLines(r *verdict.Result) []string {
 }
 
 // transactionsSuite returns a suite with one test for r.Transactions. Harm that does not count in the verdict makes it skipped.
-func transactionsSuite(r *verdict.Result, expected verdict.Guarantee) junit.Suite {
+func transactionsSuite(r *verdict.Result) junit.Suite {
 	const name = "oncelog try transactional input"
 	c := junit.Case{Name: "input from transactions", ClassName: name, Output: r.Transactions.What}
 	switch t := r.Transactions; {
 	case t.Outcome == verdict.Kept:
-	case r.Settings.TransactionalInput && expected != "" && (t.Outcome == verdict.Untried || len(t.Aborted) > 0):
+	case r.Settings.TransactionalInput && (t.Outcome == verdict.Untried || len(t.Aborted) > 0):
 		c.Failure = &junit.Message{Message: t.What}
 	default:
 		c.Skipped = &junit.Message{Message: t.What}

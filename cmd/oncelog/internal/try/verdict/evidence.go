@@ -37,10 +37,10 @@ func (m MissingEvidence) IsNeededFor(expected Guarantee) bool {
 	return slices.ContainsFunc(m.Harms, expected.forbids)
 }
 
-// forbids reports whether g rules out the harm, which is Lost or Doubled.
+// forbids reports whether g rules out the harm, which is Lost or Doubled. Without --expect, g is "", which allows only duplicates.
 func (g Guarantee) forbids(harm judge.Harm) bool {
 	if harm == judge.Lost {
-		return g == AtLeastOnce || g == EffectivelyOnce
+		return g == "" || g == AtLeastOnce || g == EffectivelyOnce
 	}
 	return g == AtMostOnce || g == EffectivelyOnce
 }

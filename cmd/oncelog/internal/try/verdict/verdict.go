@@ -18,8 +18,12 @@ func (g Guarantee) Keeps(expected Guarantee) bool {
 	return g == EffectivelyOnce || g == expected || expected == None
 }
 
-// Fails returns why the result does not show the expected guarantee, or "" if it does.
+// Fails returns why the result does not show the expected guarantee, or "" if it does. If expected is "", it returns only a harm
+// that the runs have shown, other than duplicates.
 func (r *Result) Fails(expected Guarantee) string {
+	if expected == "" {
+		return r.harm()
+	}
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		switch {
@@ -59,9 +63,33 @@ func (r *Result) Fails(expected Guarantee) string {
 	return ""
 }
 
+// harm describes the first harm in the verdict that is worse than a duplicate, or returns "" if there is none.
+func (r *Result) harm() string {
+	const mayLose = "If the program may lose records, pass --expect at-most-once"
+	for i := range r.Effects {
+		switch e := &r.Effects[i]; {
+		case e.Lost > 0 && !e.CannotTell(judge.Lost) && e.Doubled > 0 && !e.Inferred:
+			return fmt.Sprintf("%s loses records in run %d, and has duplicates in run %d", e.Name, e.LostRun, e.DoubledRun)
+		case e.Lost > 0 && !e.CannotTell(judge.Lost):
+			return fmt.Sprintf("%s loses records in run %d. %s", e.Name, e.LostRun, mayLose)
+		case e.Aborted > 0:
+			return fmt.Sprintf("%s has results of aborted records in run %d", e.Name, e.AbortedRun)
+		case e.Stops > 0:
+			return fmt.Sprintf("the program stops in run %d", e.StopsRun)
+		case e.Differs > 0 && r.Tried[e.DiffersRun-1].Wrong(e.Name).MayHideLoss():
+			return fmt.Sprintf("%s differs in run %d, which may be a loss. If the value may change, leave it out with --ignore",
+				e.Name, e.DiffersRun)
+		}
+	}
+	if bad := r.BadRecords; bad != nil && bad.Breaks("") {
+		return "good records were not processed because of bad ones. " + mayLose
+	}
+	return ""
+}
+
 // FailsByAcks reports whether the acks with which the topic e is written rule out the expected guarantee.
 func (e *Effect) FailsByAcks(expected Guarantee) bool {
-	return e.WeakAcks != "" && !e.Inferred && expected.forbids(judge.Lost)
+	return e.WeakAcks != "" && !e.Inferred && expected != "" && expected.forbids(judge.Lost)
 }
 
 // RejectBaseline stores the causes of losses in a run without a failure, and returns them as an error, or nil if there are none.
@@ -82,14 +110,18 @@ func (r *Result) Admits(w *judge.Wrong) bool {
 }
 
 // Unproven returns sentences on why the expected guarantee, which Fails has accepted, holds only so
-// far: a value differs, untried failures could still break it, a wait was cut short, or the run with
-// bad records was not judged. It returns "" if the guarantee was shown.
+// far: a value differs, untried failures could still break it, a wait was cut short, or
+// the run with bad records was not judged. It returns "" if the guarantee was shown. If expected is "", missing evidence is
+// such a reason too.
 func (r *Result) Unproven(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
 		if e.Differs > 0 {
 			return fmt.Sprintf("%s differs in run %d, where a record was delivered again. If the value may change, use --ignore.",
 				e.Name, e.DiffersRun)
+		}
+		if expected == "" && (!e.Inferred || e.Lost > 0) && len(e.MissingEvidence) > 0 {
+			return e.MissingEvidence[0].String()
 		}
 		if e.Inferred || !slices.ContainsFunc(e.Open, expected.forbids) {
 			continue
@@ -98,6 +130,9 @@ func (r *Result) Unproven(expected Guarantee) string {
 			return gaps[0].text
 		}
 		return r.Shortfall() + cmp.Or(r.HowToTryMore(), " The notes name the reason. If a run has missed its failure, run the try again.")
+	}
+	if t := r.Transactions; expected == "" && t != nil && t.Outcome == Untried && r.Settings.TransactionalInput {
+		return "With input from transactions: " + t.What
 	}
 	if bad := r.BadRecords; bad != nil && bad.Outcome == BadUnknown && expected.forbids(judge.Lost) {
 		return "The run with bad records was not judged. " + bad.What
@@ -148,7 +183,7 @@ func Breaks(w *judge.Wrong, expected Guarantee) bool {
 	case len(w.Lost) > 0 && expected.forbids(judge.Lost), len(w.Binding().Doubled) > 0 && expected.forbids(judge.Doubled):
 		return true
 	case len(w.Aborted) > 0:
-		return expected != "" && expected != None
+		return expected != None
 	}
 	return expected.forbidsDifference(*w)
 }
