@@ -24,6 +24,7 @@
 //	missing.go    repeats that run if a topic did not exist yet, and may have changed the results
 //	places.go     finds where its results name their input records; pace.go decides when its work is done
 //	inferred.go   adds the topics that it writes to beside --effects to the outputs
+//	outbox.go     waits for the results that a relay writes to such a topic by a timer
 //	initial.go    reads the rows that --before leaves; refusals.go reports the requests that no retry can cure
 //	recognize.go  collects the signs of its client library
 //	trial.go      supervises one run; perform.go, outage.go, rebalance.go and pause.go inject its failure

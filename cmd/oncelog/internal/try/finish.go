@@ -97,6 +97,9 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 	if err == nil {
 		err = t.settle(ctx)
 	}
+	if err == nil {
+		err = t.awaitRelay(ctx)
+	}
 	switch {
 	case errors.Is(err, errStalled):
 		stalled, err = true, nil

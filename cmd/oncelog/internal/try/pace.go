@@ -34,7 +34,12 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 	var earlier []judge.Yield
 	for first, committed, open := true, false, false; ; first = false {
 		wasOpen := open
-		open = traffic.inTransaction() // only once in a round, so that no commit is missed
+		open = traffic.inTransaction()                       // only once in a round, so that no commit is missed
+		if !t.settings.IsProducer() && len(t.omitted) == 0 { // The run with fewer records must have the same outputs.
+			if err := t.inferOutputs(ctx); err != nil {
+				return p, err
+			}
+		}
 		var now []judge.Yield
 		if len(t.programs) > 0 && !t.settings.IsProducer() || traffic.usedServiceWithin(t.settings.Quiet) {
 			// The program may not have created its table yet. If the error lasts, the final count reports it.
@@ -54,7 +59,7 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 			p.working, p.committed = traffic.story(), committed
 		}
 		polls := first && traffic.usedServiceWithin(t.settings.Quiet) // requests that name no record may be work
-		done := !open && (t.isComplete(now) || committed && t.endsLikeDiscarded(now))
+		done := !open && (t.isComplete(now) && !t.awaitsTopics(now) || committed && t.endsLikeDiscarded(now))
 		if len(t.programs) == 0 || !changed && !polls && (done || traffic.quiet() >= t.settings.Patience()) {
 			p.results = now
 			return p, nil

@@ -175,6 +175,12 @@ func TestWhatWasNotCheckedIsSaid(t *testing.T) {
 	if acceptShortTry(t, r); len(r.Effects) != 1 || r.Fails(verdict.EffectivelyOnce) != "" {
 		t.Errorf("effects %+v: %s", r.Effects, r.Fails(verdict.EffectivelyOnce))
 	}
+	r.Effects[0].Open = nil // as if all failures had been tried
+	for _, expected := range []verdict.Guarantee{"", verdict.AtMostOnce, verdict.AtLeastOnce} {
+		if why := r.Unproven(expected); !strings.Contains(why, "The topic unused of --output") {
+			t.Errorf("%q is unproven because %q, want the empty topic", expected, why)
+		}
+	}
 }
 
 func TestATotalWithoutAKeyIsCompared(t *testing.T) {

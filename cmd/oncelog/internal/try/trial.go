@@ -89,6 +89,7 @@ type baselineState struct {
 	initial      map[string]*initialRows // by output
 	outputs      []output                // at the last count
 	omit         map[string][]string     // see guessPlaces
+	hasNoTopics  bool                    // an earlier run has waited in vain for a write to any topic
 	ignoresReads bool                    // Learned.IgnoresReads
 	quota        *quota                  // nil without a backlog
 	missing      missingTopics
@@ -337,6 +338,8 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 		return min(10*quiet, long)
 	case t.phase == rechecking && (len(t.settings.Inputs) == 0 || t.cluster.traffic.any(hasRecords)): // it may still work on them
 		return 5 * quiet
+	case toCome && wrote == 0 && t.mayRelay():
+		return max(3*quiet+t.usualPause(), t.timeToCommit(), t.settings.RelayPatience())
 	case toCome:
 		return max(3*quiet+t.usualPause(), t.timeToCommit())
 	case t.cluster.traffic.any(func(l *story.Line) bool { return l.Change == story.Resumed }): // a zombie may first have to reconnect

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -187,6 +188,9 @@ func (s *session) conclude() error {
 	for i := range r.Learned.Yields {
 		if y := &r.Learned.Yields[i]; y.IsEmpty() && !y.Inferred {
 			r.Empty = append(r.Empty, y.Effect)
+			if slices.Contains(s.Settings.Outputs, y.Effect) && y.Effect != s.Settings.DeadLetterTopic {
+				r.EmptyTopics = append(r.EmptyTopics, y.Effect)
+			}
 		}
 	}
 	r.Notes = verdict.Notes(r)
@@ -252,11 +256,14 @@ func (s *session) laterTrial(dir string) *trial {
 	return t
 }
 
-// extraTime returns how long the failure f and the waits for commits extend the timeout of a run.
+// extraTime returns how long the failure f and the waits for commits and for a relay extend the timeout of a run.
 // An outage extends only the default timeout.
 func (t *trial) extraTime(f plan.Failure) (extra time.Duration) {
 	if t.learned.CommitsLate || t.learned.Kinds["EndTxn"] > 0 { // The run may wait after the failure, the retry and the withheld input.
 		extra = 3 * t.settings.Patience()
+	}
+	if t.mayRelay() { // The run may wait before and after its last restart.
+		extra += 2 * t.settings.RelayPatience()
 	}
 	switch {
 	case f.Act == plan.LongPause:

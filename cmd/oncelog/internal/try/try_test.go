@@ -34,6 +34,7 @@ func settingsOf(t *testing.T, program string) config.Settings {
 	return config.Settings{
 		Program: []string{self, asProgram, program}, Inputs: []string{"orders"}, Partitions: 2, Brokers: 1,
 		Quiet: 500 * time.Millisecond, Timeout: hangs / 2, Budget: hangs, BudgetIsLeast: true, Seed: 1,
+		RelayPeriod: time.Millisecond, // few programs have a relay
 	}
 }
 

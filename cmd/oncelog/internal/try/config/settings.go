@@ -3,6 +3,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -98,6 +99,9 @@ type Settings struct {
 	TransactionalInput bool `json:"transactional_input,omitempty"`
 
 	InOrder bool `json:"-"` // the input records specify their partitions
+
+	// RelayPeriod is the longest period of a timer that writes to a topic after the other work is done; 0 for Patience.
+	RelayPeriod time.Duration `json:"-"`
 
 	// URLLogins names the passwords that Resolve has taken out of the URLs in the commands.
 	URLLogins []login.User `json:"url_logins,omitempty"`
@@ -321,6 +325,9 @@ const Grace = 5 * time.Second
 // Patience returns for how long a program may be silent while its input has no result, or is not committed. It is more
 // than the usual period of a timer that flushes a batch or polls an outbox.
 func (s *Settings) Patience() time.Duration { return max(min(12*time.Second, s.Timeout/4), 2*s.Quiet) }
+
+// RelayPatience returns for how long a program may be silent while only a topic lacks results.
+func (s *Settings) RelayPatience() time.Duration { return cmp.Or(s.RelayPeriod, s.Patience()) }
 
 // Outage returns how long an outage lasts at most.
 func (s *Settings) Outage() time.Duration { return min(30*time.Second, s.Timeout/2) }

@@ -46,7 +46,10 @@ func TestOnlyAGapOfThisProgramStandsBelowTheVerdict(t *testing.T) {
 		"2 of 5 failures (interrupted).":    func(r *verdict.Result) { r.Untried, r.CutShort = 2, true },
 		"2 of 5 failures (raise --budget).": func(r *verdict.Result) { r.Untried, r.CutShort, r.OutOfTime = 2, true, true },
 		"2 of 5 failures (raise --runs).":   func(r *verdict.Result) { r.Untried, r.Settings.Runs = 2, 3 },
-		"database failures (--uses).":       func(r *verdict.Result) { r.Settings.Effects = []string{"psql"} },
+		"database failures (--uses).": func(r *verdict.Result) {
+			r.Settings.Effects, r.Learned.Written = []string{"psql"}, 1
+		},
+		"topics (the program wrote to none).": func(r *verdict.Result) { r.Settings.Calls = []string{"PAY"} },
 		"an error from DB (no write was recognized).": func(r *verdict.Result) {
 			r.Settings.Uses, r.Learned.ServiceSteps = []string{"DB"}, []plan.ServiceStep{{Service: "DB"}}
 			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "database-error", Text: "an error"})

@@ -39,6 +39,8 @@ type Result struct {
 	Empty     []string `json:"empty,omitempty"`     // outputs that got nothing without a failure, and so have no verdict
 	Unchecked []string `json:"unchecked,omitempty"` // what the verdict does not cover, in sentences
 
+	EmptyTopics []string `json:"empty_topics,omitempty"` // those of Empty that --output names; they make the verdict incomplete
+
 	Transactions *Transactions `json:"transactional_input,omitempty"` // nil if the program reads no topic
 
 	UncheckedHazards []Caveat      `json:"unchecked_hazards,omitempty"` // the hazards that apply to the program, and were not tried

@@ -119,6 +119,10 @@ func (r *Result) setupGaps() (all []gap) {
 		all = append(all, gap{"database failures (--uses)",
 			"The program's database did not fail. If it has one on a TCP port, name the variable with its address: --uses DATABASE_URL."})
 	}
+	if s.HasOtherEffects() && l.Written == 0 && len(s.Outputs) == 0 {
+		all = append(all, gap{"topics (the program wrote to none)", fmt.Sprintf("The program wrote to no topic, although oncelog "+
+			"waited %v. If it should, name the topic with --output, which also creates it.", s.Patience())})
+	}
 	for _, topic := range l.Topics() {
 		if !story.IsState(topic) && !slices.Contains(slices.Concat(s.Inputs, s.Outputs), topic) {
 			all = append(all, gap{"the topic " + topic + " (--output)",

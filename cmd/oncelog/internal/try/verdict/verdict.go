@@ -110,7 +110,7 @@ func (r *Result) Admits(w *judge.Wrong) bool {
 }
 
 // Unproven returns sentences on why the expected guarantee, which Fails has accepted, holds only so
-// far: a value differs, untried failures could still break it, a wait was cut short, or
+// far: a value differs, untried failures could still break it, a wait was cut short, or a topic or
 // the run with bad records was not judged. It returns "" if the guarantee was shown. If expected is "", missing evidence is
 // such a reason too.
 func (r *Result) Unproven(expected Guarantee) string {
@@ -130,6 +130,11 @@ func (r *Result) Unproven(expected Guarantee) string {
 			return gaps[0].text
 		}
 		return r.Shortfall() + cmp.Or(r.HowToTryMore(), " The notes name the reason. If a run has missed its failure, run the try again.")
+	}
+	if len(r.EmptyTopics) > 0 {
+		return fmt.Sprintf("The topic %s of --output got no results without a failure, so it has no verdict. If the program "+
+			"writes it after more than %v, use a longer --quiet. If it is only for failures, name it with --topic or --dead-letter-topic.",
+			r.EmptyTopics[0], r.Settings.Patience())
 	}
 	if t := r.Transactions; expected == "" && t != nil && t.Outcome == Untried && r.Settings.TransactionalInput {
 		return "With input from transactions: " + t.What
