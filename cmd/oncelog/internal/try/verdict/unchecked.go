@@ -149,7 +149,22 @@ func (r *Result) setupGaps() (all []gap) {
 			"No run made two transactions commit in another order than that of their ids. " +
 				"An outbox relay that reads only the rows above the last id that it has sent skips the later one."})
 	}
+	for i := range r.Effects {
+		all = append(all, r.sharedKeyGaps(&r.Effects[i])...)
+	}
 	return slices.Concat(all, r.timerGaps(), r.backlogGaps(), r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
+}
+
+// sharedKeyGaps returns the losses in e that duplicates of the same key may have hidden, unless a run has shown a loss there.
+func (r *Result) sharedKeyGaps(e *Effect) []gap {
+	at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Judged() && one.Ambiguous[e.Name] != "" })
+	if at < 0 || e.Lost > 0 {
+		return nil
+	}
+	name, run := phrase.Shorten(e.Name, judge.MaxName), &r.Tried[at]
+	return []gap{{"losses behind the duplicates in " + name + " (give the records distinct keys)",
+		fmt.Sprintf("In run %d, a duplicate may hide a loss, because several input records have the key %s, and their results in %s "+
+			"cannot be told apart. Give the records in --data distinct keys.", run.N, story.InLine(run.Ambiguous[e.Name]), name)}}
 }
 
 // cutWaits returns the runs of the verdict in which oncelog did not wait for a commit that could have lost records.

@@ -110,7 +110,7 @@ func (r *Result) Admits(w *judge.Wrong) bool {
 }
 
 // Unproven returns sentences on why the expected guarantee, which Fails has accepted, holds only so
-// far: a value differs, untried failures could still break it, a wait was cut short, or a topic or
+// far: a value differs, a duplicate may hide a loss, untried failures could still break it, a wait was cut short, or a topic or
 // the run with bad records was not judged. It returns "" if the guarantee was shown. If expected is "", missing evidence is
 // such a reason too.
 func (r *Result) Unproven(expected Guarantee) string {
@@ -119,6 +119,9 @@ func (r *Result) Unproven(expected Guarantee) string {
 		if e.Differs > 0 {
 			return fmt.Sprintf("%s differs in run %d, where a record was delivered again. If the value may change, use --ignore.",
 				e.Name, e.DiffersRun)
+		}
+		if gaps := r.sharedKeyGaps(e); len(gaps) > 0 && expected.forbids(judge.Lost) {
+			return gaps[0].text
 		}
 		if expected == "" && (!e.Inferred || e.Lost > 0) && len(e.MissingEvidence) > 0 {
 			return e.MissingEvidence[0].String()

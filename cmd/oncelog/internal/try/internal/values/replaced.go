@@ -10,22 +10,37 @@ import (
 func (b *Baseline) Replaced(got Texts) (keys []string) {
 	skip := setOf(b.Unstable...)
 	for _, key := range slices.Sorted(maps.Keys(b.Texts)) {
-		if key == "" || len(b.Texts[key]) < 2 || len(b.Texts[key]) != len(b.Inputs(key)) {
-			continue
-		}
-		usual, rows := b.rows(b.Texts[key]), b.rows(got[key])
-		for _, r := range usual {
-			for label := range r.fields {
-				if _, checked := skip[label]; !checked {
-					skip[label] = !b.isCopied(label)
-				}
-			}
-		}
-		if replacesAnother(rows, usual, skip) {
+		if usual := b.distinctRows(key, skip); usual != nil && replacesAnother(b.rows(got[key]), usual, skip) {
 			keys = append(keys, key)
 		}
 	}
 	return keys
+}
+
+// TellsApart reports whether key has several results, and Replaced can tell to which input record each belongs.
+func (b *Baseline) TellsApart(key string) bool {
+	return b.distinctRows(key, setOf(b.Unstable...)) != nil
+}
+
+// distinctRows returns the rows of key if it has several, one for each input record, which differ in the fields that they copy.
+// Otherwise it returns nil. It notes in skip whether each of their fields is not copied.
+func (b *Baseline) distinctRows(key string, skip map[string]bool) []row {
+	if key == "" || len(b.Texts[key]) < 2 || len(b.Texts[key]) != len(b.Inputs(key)) {
+		return nil
+	}
+	usual, signatures := b.rows(b.Texts[key]), map[string]bool{}
+	for _, r := range usual {
+		for label := range r.fields {
+			if _, checked := skip[label]; !checked {
+				skip[label] = !b.isCopied(label)
+			}
+		}
+		signatures[r.signature(skip)] = true
+	}
+	if len(signatures) < len(usual) {
+		return nil
+	}
+	return usual
 }
 
 // replacesAnother reports whether got has only rows of want, but one of them twice and another one never. The rows of want
@@ -35,10 +50,9 @@ func replacesAnother(got, want []row, skip map[string]bool) bool {
 	for _, r := range want {
 		count[r.signature(skip)] = 0
 	}
-	distinct := len(count)
 	for _, r := range got {
 		count[r.signature(skip)]++
 	}
 	counts := slices.Collect(maps.Values(count))
-	return distinct == len(want) && len(count) == distinct && slices.Min(counts) == 0 && slices.Max(counts) > 1
+	return len(count) == len(want) && slices.Min(counts) == 0 && slices.Max(counts) > 1
 }
