@@ -20,7 +20,7 @@ func closingFailures(l *Learned, s *config.Settings, planned []Failure) (all []F
 	if at := slices.IndexFunc(writes, func(w story.Step) bool { return !slices.Contains(s.Inferred, w.Topic) }); at > 0 {
 		writes = writes[at:] // A topic of --output comes before one that may hold logs.
 	}
-	if len(writes) > 0 && takesAnyInput(s) {
+	if len(writes) > 0 && len(s.Inputs) > 0 && FlagAgainstBacklog(s) == "" {
 		all = append(all, Failure{Act: Backlog, Step: writes[0]})
 	}
 	fetch := slices.IndexFunc(l.Steps, func(step story.Step) bool { return story.IsFetch(step.API) && slices.Contains(s.Inputs, step.Topic) })
@@ -58,8 +58,22 @@ func ForcedRebalance(f Failure, l *Learned, s *config.Settings) *Failure {
 	return nil
 }
 
-// takesAnyInput reports whether the user has left the input to oncelog, and has named nothing outside Kafka that more keys could upset.
-func takesAnyInput(s *config.Settings) bool {
-	isGenerated := len(s.Inputs) > 0 && s.Data == "" && s.RecordsIsDefault
-	return isGenerated && !s.HasOtherEffects() && s.Before == "" && len(s.Uses) == 0
+// FlagAgainstBacklog returns a flag of s that leaves out the Backlog failure, or "" if there is none. With such a flag, the user has
+// chosen the input, or has named something outside Kafka that more keys could upset.
+func FlagAgainstBacklog(s *config.Settings) string {
+	switch {
+	case s.Data != "":
+		return "--data"
+	case len(s.Effects) > 0:
+		return "--effects"
+	case len(s.Calls) > 0:
+		return "--calls"
+	case len(s.Uses) > 0:
+		return "--uses"
+	case s.Before != "":
+		return "--before"
+	case !s.RecordsIsDefault:
+		return "--records"
+	}
+	return ""
 }

@@ -46,11 +46,11 @@ func TestOnlyAGapOfThisProgramStandsBelowTheVerdict(t *testing.T) {
 		"2 of 5 failures (interrupted).":    func(r *verdict.Result) { r.Untried, r.CutShort = 2, true },
 		"2 of 5 failures (raise --budget).": func(r *verdict.Result) { r.Untried, r.CutShort, r.OutOfTime = 2, true, true },
 		"2 of 5 failures (raise --runs).":   func(r *verdict.Result) { r.Untried, r.Settings.Runs = 2, 3 },
-		"database failures (--uses).": func(r *verdict.Result) {
+		"database failures (--uses); a backlog (not with --effects).": func(r *verdict.Result) {
 			r.Settings.Effects, r.Learned.Written = []string{"psql"}, 1
 		},
-		"topics (the program wrote to none).": func(r *verdict.Result) { r.Settings.Calls = []string{"PAY"} },
-		"an error from DB (no write was recognized).": func(r *verdict.Result) {
+		"topics (the program wrote to none); a backlog (not with --calls).": func(r *verdict.Result) { r.Settings.Calls = []string{"PAY"} },
+		"a backlog (not with --uses); an error from DB (no write was recognized).": func(r *verdict.Result) {
 			r.Settings.Uses, r.Learned.ServiceSteps = []string{"DB"}, []plan.ServiceStep{{Service: "DB"}}
 			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: "database-error", Text: "an error"})
 		},
@@ -69,7 +69,7 @@ func TestOnlyAGapOfThisProgramStandsBelowTheVerdict(t *testing.T) {
 		for _, id := range []string{"unclean-election", "slow-batch", "poison-record", "state-not-restored", "stale-overwrite"} {
 			r.UncheckedHazards = append(r.UncheckedHazards, verdict.Caveat{ID: id, Text: id})
 		}
-		r.Settings.Inputs = []string{"orders"}
+		r.Settings.Inputs, r.Settings.RecordsIsDefault = []string{"orders"}, true
 		change(r)
 		got, found := strings.CutPrefix(strings.Split(answer(r), "\n")[1], "  Not checked: ")
 		if found && got != want || strings.Contains(answer(r), "Not checked") != found || found != (want != "") {

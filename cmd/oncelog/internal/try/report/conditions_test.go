@@ -15,7 +15,7 @@ import (
 // qualified returns the result of a program that sends lines in each run, and loses its record in the given failures.
 func qualified(lines []story.Line, loses ...plan.Act) (r *verdict.Result, text string) {
 	r = new(verdict.Result)
-	r.Settings.Inputs = []string{"orders"}
+	r.Settings.Inputs, r.Settings.RecordsIsDefault = []string{"orders"}, true
 	usual := []judge.Yield{{Effect: "receipts", Counts: map[string]int{"a": 1}}}
 	for i, act := range []plan.Act{plan.Nothing, plan.KillApplied, "reject", "reject-long"} {
 		e := &judge.Observation{Story: lines, Outputs: []string{"receipts"}, Usual: usual, Yields: usual}

@@ -71,10 +71,13 @@ func (r *Run) AddsNothingTo(others []Run) bool {
 	})
 }
 
-// backlogGaps returns what the run with a backlog has left out.
+// backlogGaps returns what the run with a backlog has left out, or that a flag has left out that run.
 func (r *Result) backlogGaps() (all []gap) {
-	run := r.backlogRun()
+	run, flag := r.backlogRun(), plan.FlagAgainstBacklog(&r.Settings)
 	switch {
+	case run == nil && flag != "" && len(r.Settings.Inputs) > 0 && r.HasGuaranteeLeft():
+		return []gap{{"a backlog (not with " + flag + ")", "No run had a backlog, because " + flag + " leaves that run out. " +
+			"Some bugs drop the records that a client has fetched ahead, or appear only at a second error."}}
 	case run == nil:
 		return nil
 	case run.Unrepeatable:

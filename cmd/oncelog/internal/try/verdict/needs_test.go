@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
@@ -113,6 +114,25 @@ func TestTheGapsOfABacklog(t *testing.T) {
 		own = slices.DeleteFunc(own, func(gap string) bool { return !strings.Contains(gap, "backlog") })
 		if len(own) != min(len(want), 1) || !strings.Contains(strings.Join(own, ""), want) {
 			t.Errorf("the gaps are %q, want %q", own, want)
+		}
+	}
+}
+
+func TestAFlagThatLeavesOutTheBacklogIsNamed(t *testing.T) {
+	for flag, change := range map[string]func(*config.Settings){
+		"":          func(*config.Settings) {},
+		"--data":    func(s *config.Settings) { s.Data = "orders.jsonl" },
+		"--records": func(s *config.Settings) { s.RecordsIsDefault = false },
+		"--effects": func(s *config.Settings) { s.Effects = []string{"stdout"} },
+		"--calls":   func(s *config.Settings) { s.Calls = []string{"PAY"} },
+		"--uses":    func(s *config.Settings) { s.Uses = []string{"DB"} },
+		"--before":  func(s *config.Settings) { s.Before = "true" },
+	} {
+		r := &Result{Settings: config.Settings{Inputs: []string{"orders"}, RecordsIsDefault: true}, Effects: []Effect{{}}}
+		change(&r.Settings)
+		own, _ := r.UncheckedInBrief()
+		if slices.Contains(own, "a backlog (not with "+flag+")") != (flag != "") {
+			t.Errorf("with %q, the gaps are %q", flag, own)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestLongPausesThatWereLeftOutAreNamed(t *testing.T) {
 		{300_000, []Outcome{Kept, Kept}, "pauses of up to 60s", "a pause for the whole session timeout of 300s"},
 	} {
 		r := &Result{Effects: []Effect{{Guarantee: EffectivelyOnce}}}
-		r.Settings.Inputs, r.Learned.Session = []string{"orders"}, c.session
+		r.Settings.Inputs, r.Settings.RecordsIsDefault, r.Learned.Session = []string{"orders"}, true, c.session
 		for _, outcome := range c.outcomes {
 			r.Tried = append(r.Tried, Run{Failure: pause, Outcome: outcome, Changes: []story.Change{story.Paused}})
 		}
