@@ -20,6 +20,31 @@ import (
 // bad record has good neighbors.
 const MinWithBad = 6
 
+// ErrFewRecords means that the input cannot serve for --bad-records.
+var ErrFewRecords = fmt.Errorf("--bad-records needs %d or more records in --data with a key of their own and a value", MinWithBad)
+
+// checkBadInput returns ErrFewRecords if the run with bad records will lack input, whichever results the program has.
+func (o *Options) checkBadInput() error {
+	s := &o.Settings
+	if !s.BadRecords || o.Input == nil {
+		return nil
+	}
+	count, usable := map[string]int{}, 0
+	for _, r := range o.Input {
+		count[story.Identity(r.Key, nil)]++
+	}
+	for _, r := range o.Input {
+		hasName := s.Match != "" || len(r.Key) > 0 && count[story.Identity(r.Key, nil)] == 1
+		if hasName && (len(r.Value) > 1 || s.Schema != "") {
+			usable++
+		}
+	}
+	if usable < MinWithBad {
+		return fmt.Errorf("%w, but found %d. Add such records, or name a field that differs with --match", ErrFewRecords, usable)
+	}
+	return nil
+}
+
 // schemaID is the prefix that schema registry serializers put before a value: a zero byte and the schema ID.
 const schemaID = "\x00\x00\x01\x86\xa2"
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/report"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
@@ -254,6 +255,28 @@ func TestTheRecordAtWhichAProgramStops(t *testing.T) {
 		lost := slices.DeleteFunc(slices.Clone(b.watched), func(w watched) bool { return !strings.Contains(missing, w.name) })
 		if got := strings.Join(b.stops(lost).Keys, " "); got != want {
 			t.Errorf("without %s, it stops at %s, want %s", missing, got, want)
+		}
+	}
+}
+
+func TestTheInputForBadRecordsIsCheckedBeforeTheFirstRun(t *testing.T) {
+	for _, c := range []struct {
+		keys, value, match string
+		isRefused          bool
+	}{
+		{"abcd", "pen", "", true}, {"abcdee", "pen", "", true}, {"abcdef", "1", "", true}, {"aaaaa", "pen", "id", true},
+		{"abcdef", "pen", "", false}, {"aaaaaa", "pen", "id", false},
+	} {
+		o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: config.Settings{BadRecords: true, Match: c.match}}
+		for _, key := range c.keys {
+			o.Input = append(o.Input, &kgo.Record{Key: []byte(string(key)), Value: []byte(c.value)})
+		}
+		if !c.isRefused {
+			if err := o.checkBadInput(); err != nil {
+				t.Errorf("%+v: %v", c, err)
+			}
+		} else if r, err := Do(t.Context(), o); r != nil || !errors.Is(err, ErrFewRecords) {
+			t.Errorf("%+v: the try has started: %t; it ended with %v", c, r != nil, err)
 		}
 	}
 }

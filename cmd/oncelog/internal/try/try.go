@@ -122,6 +122,9 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 	if err := o.resolve(ctx); err != nil {
 		return nil, err
 	}
+	if err := o.checkBadInput(); err != nil {
+		return nil, err
+	}
 	forwarder, err := listen(o.Settings.Listen)
 	if err != nil {
 		return nil, err

@@ -265,6 +265,9 @@ func runTry(ctx context.Context, a *cli.App, f *tryFlags) error {
 		if a.Format != "json" {
 			fmt.Fprintln(a.Out)
 		}
+		if errors.Is(err, try.ErrFewRecords) {
+			return cli.Usage("%w", err)
+		}
 		if ctx.Err() != nil && r != nil && len(r.Effects) > 0 {
 			return errors.Join(err, printTry(a, r, f))
 		}
