@@ -75,6 +75,25 @@ func TestACommitWithoutARevokedPartitionHidesNoCause(t *testing.T) {
 	}
 }
 
+// A crash does not explain a duplicate in a partition that the program leaves out of each commit.
+func TestAPartitionThatIsNeverCommittedIsNotCommittedSeparately(t *testing.T) {
+	for name, c := range map[string]struct {
+		last    []story.Line
+		isApart bool
+	}{
+		"it commits only another partition": {[]story.Line{by(2, otherCommit)}, false},
+		"it commits both":                   {[]story.Line{by(2, otherCommit), by(2, commit(story.Line{}))}, true},
+		"its timer has not fired":           {nil, true},
+	} {
+		e := observed("ab", append([]story.Line{write(story.Line{}), killed, refetched, write(story.Line{Program: 2})}, c.last...)...)
+		for effect, apart := range map[string]string{"receipts": "output-and-offset-apart", "stdout": "effect-and-offset-apart"} {
+			if got := e.doubled("a", effect); (got == apart) != c.isApart {
+				t.Errorf("%s: the cause in %s is %q", name, effect, got)
+			}
+		}
+	}
+}
+
 // A rebalance does not explain a commit without the record's partition if the program has made such a commit before.
 func TestAProgramThatOmitsPartitionsHasAnotherMistake(t *testing.T) {
 	earlier := writeOf("b", story.Line{})

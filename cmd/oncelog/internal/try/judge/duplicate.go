@@ -58,6 +58,9 @@ func (e *Observation) deliveriesOf(key string) []*story.Line {
 // or its deliveries.
 // That is a crash, a pause, a failed commit, or a rebalance before the commit.
 func (e *Observation) missedCommit(key string, attempts []*story.Line) bool {
+	if len(attempts) > 0 && e.neverCommitsPartition(key, attempts[len(attempts)-1]) {
+		return false
+	}
 	for i, attempt := range attempts {
 		isRepeated := i+1 < len(attempts)
 		keptFromCommit := e.has(func(l *story.Line) bool {
@@ -70,6 +73,18 @@ func (e *Observation) missedCommit(key string, attempts []*story.Line) bool {
 		}
 	}
 	return false
+}
+
+// neverCommitsPartition reports whether no commit of the run names the partition of the record key, although the instance of the
+// last attempt at it has committed others since. The record is then repeated after any restart, whenever that comes.
+func (e *Observation) neverCommitsPartition(key string, last *story.Line) bool {
+	records := e.recordsOf(key)
+	commits := e.lines(func(l *story.Line) bool { return l.Commits() && !l.Acknowledges() })
+	follows := func(l *story.Line) bool { return l.Program == last.Program && l.Ms > max(last.Ms, last.AnsweredMs) }
+	namesPartition := func(l *story.Line) bool {
+		return slices.ContainsFunc(records, func(r *kgo.Record) bool { return setsOffsetOf(l, r) })
+	}
+	return len(records) > 0 && slices.ContainsFunc(commits, follows) && !slices.ContainsFunc(commits, namesPartition)
 }
 
 // isCommittedAt reports whether commits had taken effect for all input records with the key before the time ms.
