@@ -145,4 +145,4 @@ jobs:
       - uses: ./
         with:
           version: ${{ github.ref_name }}
-          try: --runs 4 -- sh -c 'seq 3 | oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"'
+          try: -- sh -c 'seq 3 | oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"'
