@@ -58,7 +58,9 @@ func (b *Broker) openStorage(ctx context.Context, s *settings.Broker) error {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	b.life.allowElections = b.node.HoldElections(replication.PartitionID{TopicID: cluster.MetadataTopicID})
-	b.member.AttachNode(b.node)
+	if err := b.member.AttachNode(b.node); err != nil {
+		return fmt.Errorf("metadata: %w", err)
+	}
 	return b.openMetadata(ctx, s, isNew)
 }
 

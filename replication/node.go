@@ -43,6 +43,7 @@
 //	node.go               all partitions of a broker; lifecycle.go opens and closes one
 //	group.go              starts and stops the group of a replica, with Raft or without
 //	founding.go           a partition without other replicas has no group before its first use
+//	first_voters.go       discards a log that only names founders which were corrected since
 //	slots.go              Raft's term and vote on disk; slot_copy.go encodes them, and stable.go is Raft's StableStore
 //	run_record.go         detects that the node's previous run ended without a clean shutdown
 //	disk_origin.go        since when the node has had its disk

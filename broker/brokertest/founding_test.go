@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,8 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/internal/quorum"
 	"github.com/oncelog/oncelog/internal/testing/sweep"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/memnet"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -226,6 +230,61 @@ func TestOnlyTheFirstStartNeedsAllVoters(t *testing.T) {
 		s.must(errors.Join(s.Start(s.Context(), 3), <-started))
 		s.create(2, "later", 2, 3)
 	})
+}
+
+func TestTheVotersCanBeCorrectedUntilAClusterIsFounded(t *testing.T) {
+	for name, c := range map[string]struct {
+		running      int
+		wrong, right []int32
+	}{
+		"a surplus voter":  {3, []int32{1, 2, 3, 4}, []int32{1, 2, 3}},
+		"two of three run": {2, []int32{1, 2, 3}, []int32{1, 2}},
+		"one of three":     {1, []int32{1, 2, 3}, []int32{1}},
+		"a mistyped id":    {3, []int32{1, 2, 4}, []int32{1, 2, 3}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network, disks := memnet.New(), []vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()}[:c.running]
+				if ready := startWithVoters(t, network, disks, c.wrong); ready != 0 {
+					t.Errorf("%d brokers have started with the voters %v", ready, c.wrong)
+				}
+				if ready := startWithVoters(t, network, disks, c.right); ready != c.running {
+					t.Errorf("%d of %d brokers have started with the voters %v", ready, c.running, c.right)
+				}
+			})
+		})
+	}
+}
+
+// startWithVoters starts a broker on each disk, and stops all after half a minute. It returns how many had started. The nth of
+// voters has the address of the nth broker.
+func startWithVoters(t *testing.T, network *memnet.Network, disks []vfs.FS, voters []int32) int {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	addresses := map[int32]string{}
+	for i, id := range voters {
+		addresses[id] = fmt.Sprint("127.0.0.1:", 9191+i)
+	}
+	var ready atomic.Int32
+	var starts sync.WaitGroup
+	for i, disk := range disks {
+		node := int32(i + 1)
+		properties := quorum.Settings(node, fmt.Sprint("PLAINTEXT://127.0.0.1:", 9091+i), fmt.Sprint("127.0.0.1:", 9191+i), addresses)
+		properties["cluster.id"] = "shop"
+		options := brokertest.Options{Properties: properties, Network: network, Host: brokertest.HostName(node), FS: disk}
+		options.Logger = slog.New(slog.DiscardHandler)
+		starts.Go(func() {
+			if s, err := brokertest.Open(ctx, options); err == nil {
+				ready.Add(1)
+				<-ctx.Done()
+				if err := s.Stop(); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	starts.Wait()
+	return int(ready.Load())
 }
 
 func TestAClusterOfOneBrokerStartsWithoutAWait(t *testing.T) {

@@ -47,6 +47,31 @@ func (m *Member) JoinsExisting(ctx context.Context) (bool, error) {
 	return m.awaitExistingCluster(ctx, s.FoundingWait)
 }
 
+// forgetOtherFounders discards the voters of an earlier start that never had a controller, if the configuration names others now.
+// A new cluster needs all its voters, so a wrong list could otherwise not be corrected.
+func (m *Member) forgetOtherFounders() error {
+	plan, id := m.cfg.Plan, replication.PartitionID{TopicID: cluster.MetadataTopicID}
+	if !plan.Joins || !plan.Founds(m.nodeID()) {
+		return nil
+	}
+	first, err := m.cfg.FS.Stat(filepath.Join(m.dir, id.String(), firstSegment))
+	if err != nil || first.Size() > 0 { // this spares an ordinary start from opening the log twice
+		return ignoreNotExist(err)
+	}
+	voters := plan.VoterIDs()
+	if len(voters) == 0 {
+		voters = []int32{m.nodeID()}
+	}
+	return m.node.DiscardOtherFounders(id, voters, func() error {
+		m.cfg.Logger.Info("no cluster was founded with the earlier voters; using those that are configured now", "voters", voters)
+		m.stored.Nodes = nil
+		return rememberNodes(m.cfg.FS, m.dir, nil)
+	})
+}
+
+// firstSegment is the file with the first batches of the metadata, which are never deleted.
+const firstSegment = "00000000000000000000.log"
+
 func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

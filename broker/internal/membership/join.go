@@ -69,7 +69,7 @@ func (m *Member) AwaitMajority(ctx context.Context) error {
 		}
 		lastWarning = time.Now()
 		heard := m.Heard(slices.Sorted(maps.Keys(m.knownNodes())))
-		m.cfg.Logger.Warn("no controller has accepted this broker yet; waiting for a majority of the voters",
+		m.cfg.Logger.Warn("no controller has accepted this broker yet; waiting for a majority of the voters, or for all if the cluster is new",
 			"voters", m.cfg.Plan.VoterAddresses(), "bootstrap_servers", m.cfg.Plan.Bootstrap, "heard", heard)
 	}
 }

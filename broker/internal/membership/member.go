@@ -109,12 +109,16 @@ func (m *Member) OpenMesh(serve func(ctx context.Context, from int32, body []byt
 }
 
 // AttachNode connects node, which was opened with the result of OpenMesh, to the stored and the configured nodes.
-func (m *Member) AttachNode(node *replication.Node) {
+func (m *Member) AttachNode(node *replication.Node) error {
 	m.node = node
+	if err := m.forgetOtherFounders(); err != nil {
+		return err
+	}
 	nodes := map[int32]string{}
 	maps.Copy(nodes, m.stored.Nodes)
 	maps.Copy(nodes, m.cfg.Plan.VoterAddresses())
 	m.setKnownNodes(nodes)
+	return nil
 }
 
 // AttachMetadata provides the open metadata. Until then, the connections of other nodes wait.

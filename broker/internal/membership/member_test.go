@@ -46,7 +46,7 @@ func openFounder(t *testing.T) *Member {
 	node, err := replication.Open(replication.Config{NodeID: 1, Dir: dir, FS: files, Logger: logger, Mesh: mesh})
 	must(t, err)
 	t.Cleanup(func() { must(t, node.Close(context.Background())) })
-	m.AttachNode(node)
+	must(t, m.AttachNode(node))
 	joins, err := m.JoinsExisting(t.Context())
 	must(t, err)
 	metadata, err := cluster.Open(t.Context(), node, nil, files,

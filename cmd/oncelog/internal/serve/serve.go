@@ -170,7 +170,7 @@ To form a cluster, give all brokers the same cluster.id and the same list of bro
   controller.listener.names=CONTROLLER
   controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093
 
-A broker serves once a majority of them is there.`,
+The first start needs all of them. Later, a broker serves once a majority is there.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd.Context(), a, &f) },
 	}
 	f.on(cmd)
