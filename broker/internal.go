@@ -97,6 +97,7 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 	if errors.Is(err, kerr.InvalidReplicationFactor) {
 		if tooFew := b.checkInternalReplicas(name, b.settings()); tooFew != nil {
 			err, lasts = tooFew, true
+			b.emitRefusedTopic(ctx, name, fmt.Errorf("%w: %w", tooFew, kerr.CoordinatorNotAvailable))
 		}
 	}
 	if lasts && b.internalRefusals.mayLog(name) {

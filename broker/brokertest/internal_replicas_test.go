@@ -65,6 +65,8 @@ func TestACoordinatorIsNotAvailableWithTooFewBrokers(t *testing.T) {
 		log := new(journal)
 		options := brokertest.Options{Logger: log.logger(), Properties: map[string]string{internalTopics[topic]: "3"}}
 		inSceneOf(t, options, 1, []int32{1}, func(s *scene) {
+			test := &explainedTest{TB: s.T, name: s.Name() + "/failing"}
+			s.Explain(test)
 			req := kmsg.NewPtrFindCoordinatorRequest()
 			req.CoordinatorType, req.CoordinatorKeys = int8(kind), []string{"billing"}
 			for range 3 {
@@ -76,6 +78,9 @@ func TestACoordinatorIsNotAvailableWithTooFewBrokers(t *testing.T) {
 			}
 			if lines := log.take(); strings.Count(lines, internalTopics[topic]+" is 3") != 1 {
 				s.Errorf("the log must name the setting once:\n%s", lines)
+			}
+			if report := test.end(true); !strings.Contains(report, internalTopics[topic]+" is 3") || !strings.Contains(report, "needs more brokers") {
+				s.Errorf("the report of a failed test lacks the cause:\n%s", report)
 			}
 		})
 	}

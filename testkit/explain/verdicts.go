@@ -287,6 +287,9 @@ func requestVerdict(e *event.Event, code *kerr.Error) (verdict, bool) {
 		v.do = classicProtocol + ", or upgrade the feature group.version to 1 and allow consumer in group.coordinator.rebalance.protocols"
 	case code == kerr.UnsupportedVersion && api == kmsg.ShareGroupHeartbeat:
 		v.text, v.do = "the cluster has not enabled share groups", "upgrade the feature share.version to 1"
+	case code == kerr.CoordinatorNotAvailable && api == kmsg.FindCoordinator && e.Kind == event.Refused && e.Topic != "":
+		v.text = "the coordinator's topic needs more brokers"
+		v.do = "lower or remove the setting that is named above, or start more brokers: oncelog dev --brokers 3 starts three"
 	case code == kerr.GroupIDNotFound && joins:
 		v.text = "a group of another kind has this id"
 		v.do = "choose another group.id. If it is a classic group that cannot be upgraded, stop its members, or " + classicProtocol
