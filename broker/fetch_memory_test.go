@@ -184,6 +184,7 @@ func TestFetchResponsesShrinkWhileOthersAreUnread(t *testing.T) {
 		if got := fetchedBatches(t, network, catchingUp(topic, 10_000_000), size) * size; got < 9_900_000 {
 			t.Errorf("a response for a minimum of 10 MB has %d bytes", got)
 		}
+		synctest.Wait() // until the broker has released the memory of that response
 		for range 100 { // they never read
 			c := testutil.Dial(t, network)
 			defer c.Close()
