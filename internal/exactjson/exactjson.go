@@ -2,6 +2,7 @@
 package exactjson
 
 import (
+	"bytes"
 	jsonv1 "encoding/json"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -31,6 +32,9 @@ var ErrNoBody = errors.New("the request has no body")
 // of a surrogate pair, and for text after the value. After an error, v can be partly set.
 func Decode(text []byte, v any, options ...json.Options) error {
 	err := json.Unmarshal(text, v, append([]json.Options{exact}, options...)...)
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return syntaxError{syntax}
+	}
 	mismatch, ok := errors.AsType[*json.SemanticError](err) // its own text is about Go's types
 	if !ok {
 		return err
@@ -46,6 +50,15 @@ func Decode(text []byte, v any, options ...json.Options) error {
 	}
 	return fmt.Errorf("field %.100q: %w", field, mismatch.Err)
 }
+
+// A syntaxError has a bounded text, without the name of Go's package.
+type syntaxError struct{ cause *jsontext.SyntacticError }
+
+func (e syntaxError) Error() string {
+	return fmt.Sprintf("%.300s", strings.TrimPrefix(e.cause.Error(), "jsontext: "))
+}
+
+func (e syntaxError) Unwrap() error { return e.cause }
 
 // describe names the JSON values that can be decoded into t, which may be nil.
 func describe(t reflect.Type) string {
@@ -76,5 +89,5 @@ func DecodeBody(r *http.Request, limit int64, v any) error {
 	case len(text) == 0:
 		return ErrNoBody
 	}
-	return Decode(text, v)
+	return Decode(bytes.TrimPrefix(text, []byte("\uFEFF")), v) // the body can be a file as an editor has saved it
 }

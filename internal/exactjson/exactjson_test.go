@@ -40,10 +40,10 @@ func TestErrorsNameTheField(t *testing.T) {
 		`{"inner": {"a": 1, "a": 2}}`:   `duplicate object member name "a"`,
 		"{\"name\": \"\xff\"}":          `invalid UTF-8 within "/name"`,
 		`{"name": "half \ud800 of it"}`: `invalid surrogate pair`,
-		`{} {}`:                         `after top-level value`,
+		`{} {}`:                         `invalid character '{' after top-level value`,
 		`[]`:                            `the JSON value must be an object`,
 	} {
-		if err := exactjson.Decode([]byte(text), new(sample)); err == nil || !strings.Contains(err.Error(), want) {
+		if err := exactjson.Decode([]byte(text), new(sample)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)
 		}
 	}
@@ -51,15 +51,15 @@ func TestErrorsNameTheField(t *testing.T) {
 
 func TestABodyIsNeitherEmptyNorTooLarge(t *testing.T) {
 	decode := func(body string) error {
-		return exactjson.DecodeBody(httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), 3, new(sample))
+		return exactjson.DecodeBody(httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), 6, new(sample))
 	}
-	if err := decode("{} "); err != nil {
+	if err := decode("\uFEFF{} "); err != nil {
 		t.Error(err)
 	}
 	if err := decode(""); err != exactjson.ErrNoBody {
 		t.Errorf("no body: %v", err)
 	}
-	if _, ok := errors.AsType[*http.MaxBytesError](decode("{}  ")); !ok {
+	if _, ok := errors.AsType[*http.MaxBytesError](decode("{}     ")); !ok {
 		t.Error("a body above the limit is no MaxBytesError")
 	}
 }

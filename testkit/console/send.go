@@ -33,12 +33,23 @@ type Send struct {
 	Topic      string  `json:"topic"`
 	Partition  int32   `json:"partition"` // -1 lets the client choose, by the key if there is one
 	Key        *string `json:"key"`
-	Value      string  `json:"value"` // in key and value, {n} is replaced by a running record number
+	Value      notNull `json:"value"` // in key and value, {n} is replaced by a running record number
 	Count      int     `json:"count"`
 	Idempotent bool    `json:"idempotent"`
 	Acks       string  `json:"acks"` // "all", "1" or "0"
 	// Transaction is "", "commit", "abort" or "open", which leaves it open.
 	Transaction string `json:"transaction"`
+}
+
+// A notNull is a string that cannot be null in JSON, because the caller would mean a tombstone by that.
+type notNull string
+
+// UnmarshalJSON decodes a JSON string.
+func (s *notNull) UnmarshalJSON(text []byte) error {
+	if text[0] != '"' {
+		return errors.New("it must be a string; POST /api/send writes other values, such as a tombstone")
+	}
+	return json.Unmarshal(text, (*string)(s))
 }
 
 func newSend() Send { return Send{Partition: -1, Count: 1, Idempotent: true, Acks: "all"} }
@@ -88,7 +99,7 @@ func (s *Send) records(number func() uint64) []*kgo.Record {
 	records := make([]*kgo.Record, s.Count)
 	for i := range records {
 		n := strconv.FormatUint(number(), 10)
-		records[i] = &kgo.Record{Topic: s.Topic, Partition: s.Partition, Value: []byte(strings.ReplaceAll(s.Value, "{n}", n))}
+		records[i] = &kgo.Record{Topic: s.Topic, Partition: s.Partition, Value: []byte(strings.ReplaceAll(string(s.Value), "{n}", n))}
 		if s.Key != nil {
 			records[i].Key = []byte(strings.ReplaceAll(*s.Key, "{n}", n))
 		}

@@ -55,6 +55,9 @@ function fieldOf(name: string, content: unknown): Record<string, unknown> {
 }
 
 function base64(content: string | ArrayBufferView): string {
+  if (typeof content === 'string' && !content.isWellFormed()) {
+    throw new TypeError(`a header has half of a surrogate pair: ${inspect(content)}`)
+  }
   const bytes = ArrayBuffer.isView(content) ? Buffer.from(content.buffer, content.byteOffset, content.byteLength) : Buffer.from(content)
   return bytes.toString('base64')
 }

@@ -36,13 +36,14 @@ func lossyForms(o operation) []string {
 
 func TestNoBodyIsAcceptedInPart(t *testing.T) {
 	page := serve(t)
-	refuses := func(route, target, body string) {
+	refuses := func(route, target, body string) string {
 		method, _, _ := strings.Cut(route, " ")
 		response := httptest.NewRecorder()
 		page.ServeHTTP(response, httptest.NewRequestWithContext(t.Context(), method, "http://localhost"+target, strings.NewReader(body)))
 		if response.Code != http.StatusBadRequest {
 			t.Errorf("%s with %q: status %d, want 400: %s", route, body, response.Code, response.Body)
 		}
+		return response.Body.String()
 	}
 	for _, o := range operations {
 		if o.body == nil {
@@ -53,4 +54,10 @@ func TestNoBodyIsAcceptedInPart(t *testing.T) {
 		}
 	}
 	refuses("POST /api/faults", "/api/faults", `{"rule": "drop api=Produce", "id": "7"}`)
+	refuses("POST /api/clear", "/api/clear", `{"topic": "orders"}`)
+	refuses("POST /api/send", "/api/send", `{"topic": "orders", "value": "1", "metadata": "of an offset"}`)
+	refuses("POST /api/records", "/api/records", `{"topic": "orders", "value": null}`)
+	if body := refuses("POST /api/reset", "/api/reset?fixture=shop.jsonl", `{"topic": "orders"}`); !strings.Contains(body, "has a body") {
+		t.Errorf("a reset with two fixtures: %s", body)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/notes"
 )
 
@@ -18,6 +19,10 @@ func clearHandler(clearTopics func(context.Context) ([]string, error)) http.Hand
 				return
 			}
 		}
+		if err := checkNoBody(r); err != nil {
+			http.Error(w, "nothing was cleared: a clear has no body: "+err.Error(), http.StatusBadRequest)
+			return
+		}
 		found, err := clearTopics(r.Context())
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -29,4 +34,12 @@ func clearHandler(clearTopics func(context.Context) ([]string, error)) http.Hand
 		w.WriteHeader(http.StatusNoContent)
 	})
 	return mux
+}
+
+// checkNoBody returns an error unless the body of r is empty, or is an empty object, which some programs send with every request.
+func checkNoBody(r *http.Request) error {
+	if err := exactjson.DecodeBody(r, 4<<10, new(struct{})); err != exactjson.ErrNoBody {
+		return err
+	}
+	return nil
 }

@@ -201,6 +201,9 @@ func (c *Cluster) startOf(r *http.Request) (*Start, error) {
 		}
 		return c.readStart(body, keepTimes)
 	}
+	if checkNoBody(r) != nil {
+		return nil, errors.New("the request names a fixture and has a body; leave out one of them")
+	}
 	path, known := c.Fixtures[query.Get("fixture")]
 	if !known {
 		return nil, noSuchFixture(query.Get("fixture"), slices.Sorted(maps.Keys(c.Fixtures)))

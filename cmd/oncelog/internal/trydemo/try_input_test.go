@@ -69,7 +69,7 @@ func TestReadInputWithAKeyField(t *testing.T) {
 		{"a.jsonl", `{"topic":"news"}`, "topic", "", `news={"topic":"news"}`},
 		{"a.jsonl", `{"topic":"news","id":"a","group":"b"}`, "", "", "--key-field NAME"},
 		{"a.json", "[{\n  \"id\": \"a\"\n}]", "id", "", `a={"id":"a"}`},
-		{"a.jsonl", `{"id":"a",}`, "id", "", "line 1: jsontext: invalid character"},
+		{"a.jsonl", `{"id":"a",}`, "id", "", "line 1: invalid character"},
 		{"a.jsonl", `{"id":"a","n":1,"n":2}`, "id", "", `a={"id":"a","n":1,"n":2}`},
 		{"a.jsonl", `{"key":"a","value":"1","value":"2"}`, "", "", `duplicate object member name "value"`},
 		{"a.jsonl", `{"id":NaN}`, "id", "", "invalid character 'N'"},

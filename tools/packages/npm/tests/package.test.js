@@ -57,6 +57,7 @@ test('send takes each form of record', async () => {
   for (const [wrong, reason] of [[{ id: 1 }, /no field id/], [{ key: 'k' }, /needs a value/], [['a'], /\.\.\.records/]]) {
     await assert.rejects(kafka.send('orders', 'valid', wrong), reason)
   }
+  await assert.rejects(kafka.send('orders', { value: 'a', headers: { trace: 'x\ud83d' } }), /half of a surrogate pair/)
   const values = (await kafka.records('orders')).map(({ value }) => value && value.toString('latin1'))
   assert.deepEqual(values, ['a', '', '\xff', null, '{"id":1}', '"a"'])
 
