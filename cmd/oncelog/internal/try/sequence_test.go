@@ -50,10 +50,7 @@ func produce(traffic *traffic, timestamp int64, batches []sentBatch) {
 }
 
 func TestReusedSequences(t *testing.T) {
-	type (
-		request = []sentBatch
-		options = record.BuilderOptions
-	)
+	type request = []sentBatch
 	a, b := sentBatch{values: []string{"a"}}, sentBatch{values: []string{"b"}}
 	refused := sentBatch{partition: 1, values: a.values, code: kerr.OutOfOrderSequenceNumber.Code}
 	for name, c := range map[string]struct {
