@@ -158,6 +158,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 	l.Client = judge.Recognize(shown, libraries(goProgram(t.settings.Program)))
 	e := t.evidence()
 	l.CommitsFirst, l.Writes = e.CommitsFirst(), e.WritesByKey()
+	l.Relayed, l.CalledLate = t.relayedTopics(p.beforeRelay, p.results), e.CalledAfterCommit()
 	return l, nil
 }
 
@@ -231,7 +232,7 @@ func (t *trial) recordsByKey() map[string]int {
 func (s *session) learnResults(ctx context.Context, t *trial, l *plan.Learned) (err error) {
 	lines := t.cluster.traffic.story()
 	if len(t.settings.Outputs)+len(t.settings.Effects) == 0 {
-		t.settings.Outputs = story.Written(lines, t.settings.Inputs)
+		t.settings.Outputs, s.foundTopics = story.Written(lines, t.settings.Inputs), true
 	}
 	if t.settings.IsProducer() {
 		l.Sent = sentKeys(lines)

@@ -52,7 +52,7 @@ func (t *trial) evidence() *judge.Observation {
 		e.Client, e.UsualWrites = l.Client.Name, l.Writes
 		e.Usual, e.Aggregates = l.Yields, l.Aggregates
 		e.UsualTopics, e.UsualLetters = l.Topics(), l.DeadLetters
-		e.UsualCommits, e.Remembers = l.Commits(), l.Remembers
+		e.UsualCommits, e.Remembers, e.Relayed = l.Commits(), l.Remembers, l.Relayed
 		e.CommitsEarly, e.CommitsNever = l.CommitsFirst, l.NeverCommits
 	}
 	return e

@@ -22,6 +22,7 @@ type pace struct {
 	seconds     float64       // since the run began
 	working     []story.Line  // later requests, such as those of the shutdown, are not steps for failures
 	results     []judge.Yield // before the shutdown; nil if they were not read
+	beforeRelay []judge.Yield // when a program with results outside Kafka first seemed to be done
 	changes     []float64     // when new results were found, as Line.Ms
 	committed   bool          // all input
 	commitEarly bool          // results still came after all input was committed
@@ -59,7 +60,12 @@ func (t *trial) awaitWork(ctx context.Context) (p pace, err error) {
 			p.working, p.committed = traffic.story(), committed
 		}
 		polls := first && traffic.usedServiceWithin(t.settings.Quiet) // requests that name no record may be work
-		done := !open && (t.isComplete(now) && !t.awaitsTopics(now) || committed && t.endsLikeDiscarded(now))
+		seemsDone := !open && t.isComplete(now)
+		if seemsDone && p.beforeRelay == nil && t.settings.HasOtherEffects() {
+			p.beforeRelay = now
+		}
+		idle := time.Since(t.began) - time.Duration(p.seconds*float64(time.Second))
+		done := seemsDone && !t.awaitsRelay(idle) || !open && committed && t.endsLikeDiscarded(now)
 		if len(t.programs) == 0 || !changed && !polls && (done || traffic.quiet() >= t.settings.Patience()) {
 			p.results = now
 			return p, nil

@@ -118,7 +118,7 @@ func (s *session) runWithout(ctx context.Context, keys []string, startsAtEnd boo
 		}
 	}
 	t.plain = t.input
-	t.baseline.hasNoTopics = s.first.cluster.traffic.wrote() == 0
+	t.baseline.hasNoRelay = len(s.first.baseline.outputs) == 1
 	defer func() { err = errors.Join(err, t.close()) }()
 	ctx, cancel := boundRun(ctx, t.settings, new(plan.Learned), 0)
 	defer cancel()

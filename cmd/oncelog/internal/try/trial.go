@@ -89,7 +89,7 @@ type baselineState struct {
 	initial      map[string]*initialRows // by output
 	outputs      []output                // at the last count
 	omit         map[string][]string     // see guessPlaces
-	hasNoTopics  bool                    // an earlier run has waited in vain for a write to any topic
+	hasNoRelay   bool                    // an earlier run has found only one output
 	ignoresReads bool                    // Learned.IgnoresReads
 	quota        *quota                  // nil without a backlog
 	missing      missingTopics

@@ -9,16 +9,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/testkit/fixture"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
+	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/schema/serde"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // Options configures a try.
@@ -78,6 +78,8 @@ type session struct {
 	first     *trial   // the baseline run, once it has ended
 	discarded []*trial // earlier baseline runs, which have lacked a topic
 	suspects  []string // see suspectTopics
+
+	foundTopics bool // the user has named no output, so Settings.Outputs has the topics that the baseline run wrote to
 
 	observed *judge.Observation // with hasBacklog: of its last run that was judged
 
@@ -172,6 +174,15 @@ func (s *session) tryFailures(ctx context.Context) error {
 	}
 }
 
+// mustHaveResults reports whether the user has named the output to get a verdict on it. A service that gets requests may only be
+// there because the program needs it.
+func (s *session) mustHaveResults(output string) bool {
+	if slices.Contains(s.Settings.Outputs, output) {
+		return !s.foundTopics && output != s.Settings.DeadLetterTopic
+	}
+	return !slices.Contains(s.Settings.Calls, output) || !s.first.cluster.traffic.any(func(l *story.Line) bool { return l.Service == output })
+}
+
 // conclude derives the verdict and the notes from all runs, and stores them in s.result. It returns an error if the two
 // runs without a failure (the baseline and the control run) differ, too few runs were judged, or the verdict would
 // hide the harm of a discarded baseline run.
@@ -191,8 +202,8 @@ func (s *session) conclude() error {
 	for i := range r.Learned.Yields {
 		if y := &r.Learned.Yields[i]; y.IsEmpty() && !y.Inferred {
 			r.Empty = append(r.Empty, y.Effect)
-			if slices.Contains(s.Settings.Outputs, y.Effect) && y.Effect != s.Settings.DeadLetterTopic {
-				r.EmptyTopics = append(r.EmptyTopics, y.Effect)
+			if s.mustHaveResults(y.Effect) {
+				r.Unseen = append(r.Unseen, y.Effect)
 			}
 		}
 	}

@@ -100,7 +100,7 @@ type Settings struct {
 
 	InOrder bool `json:"-"` // the input records specify their partitions
 
-	// RelayPeriod is the longest period of a timer that writes to a topic after the other work is done; 0 for Patience.
+	// RelayPeriod is the longest period of a timer that writes results after the other work is done; 0 for Patience.
 	RelayPeriod time.Duration `json:"-"`
 
 	// URLLogins names the passwords that Resolve has taken out of the URLs in the commands.
@@ -326,7 +326,7 @@ const Grace = 5 * time.Second
 // than the usual period of a timer that flushes a batch or polls an outbox.
 func (s *Settings) Patience() time.Duration { return max(min(12*time.Second, s.Timeout/4), 2*s.Quiet) }
 
-// RelayPatience returns for how long a program may be silent while only a topic lacks results.
+// RelayPatience returns for how long a program may be silent while a relay may still write results.
 func (s *Settings) RelayPatience() time.Duration { return cmp.Or(s.RelayPeriod, s.Patience()) }
 
 // Outage returns how long an outage lasts at most.

@@ -48,7 +48,7 @@ func (e *Observation) Causes(run int, wrong []Wrong) (found []Cause) {
 	for _, w := range wrong {
 		if len(w.Doubled) > 0 {
 			key := w.Doubled[0]
-			add(cmp.Or(e.keyMistake(w), e.doubledOutside(key), e.doubled(key, w.Effect)), w.Effect, Doubled)
+			add(cmp.Or(e.keyMistake(w), e.doubledOutside(key, w.Effect), e.doubled(key, w.Effect)), w.Effect, Doubled)
 		}
 		if len(w.Differs) > 0 && !w.Broken() {
 			add(cmp.Or(e.overwritten(w.Differs[0], w.Effect), e.forgotState(w, "")), w.Effect, "")

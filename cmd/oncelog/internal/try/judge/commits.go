@@ -44,6 +44,17 @@ func (e *Observation) CommitsFirst() bool {
 	return before > 0 && after == 0
 }
 
+// CalledAfterCommit returns the services that the program called for an input record only after it had committed that record.
+func (e *Observation) CalledAfterCommit() []string {
+	return slices.DeleteFunc(slices.Clone(e.Services), func(service string) bool {
+		return !slices.ContainsFunc(e.Input, func(r *kgo.Record) bool {
+			key := story.Identity(r.Key, r.Value)
+			calls, commit := e.calls(service, key), e.committed(key)
+			return len(calls) > 0 && commit != nil && commit.Precedes(calls[0])
+		})
+	})
+}
+
 // commits counts the input records whose offset was committed before their first result was written, and those whose
 // offset was committed after.
 func (e *Observation) commits() (before, after int) {

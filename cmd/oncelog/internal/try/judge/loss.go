@@ -230,7 +230,7 @@ func (l *loss) outsideKafka() string {
 		return "request-marked-before-work"
 	case l.Posted && !stored && l.wasAcceptedEarly():
 		return "responds-before-stored"
-	case l.Remembers && !stored && (l.restarted() || endsInFailure(l.work)):
+	case (l.Remembers || l.relays(l.key, l.effect)) && !stored && (l.restarted() || endsInFailure(l.work)):
 		return markedBeforeSend
 	case l.skippedAfterMark(), l.skippedAfterRestart():
 		return "marked-before-work"

@@ -55,6 +55,7 @@ type Observation struct {
 	CommitsEarly bool                `json:"commits_early,omitempty"` // it does so before it writes the result
 	CommitsNever bool                `json:"commits_never,omitempty"` // it does not, even if it has time
 	Remembers    bool                `json:"remembers,omitempty"`     // a producer writes nothing again after a restart
+	Relayed      []string            `json:"relayed,omitempty"`       // topics that it writes by a timer, after its other results
 
 	// The run.
 	Input   []*kgo.Record            `json:"input"`

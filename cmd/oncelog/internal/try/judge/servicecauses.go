@@ -102,15 +102,16 @@ var serviceMistakes = map[string]mistake{
 
 // doubledOutside returns the name of the programming mistake, such as "request-repeated", that duplicated the record
 // key, if it involves a database, --post or an outbox. Otherwise it returns "".
-func (e *Observation) doubledOutside(key string) string {
+func (e *Observation) doubledOutside(key, effect string) string {
 	lostResponse := slices.ContainsFunc(e.Story, func(l story.Line) bool {
 		return l.API == story.APIRequest && l.Act == fault.LoseAnswer &&
 			!l.Hangs
 	})
+	hasOutbox := e.Remembers || e.Posted || e.relays(key, effect)
 	switch {
 	case e.Posted && e.redelivered(key):
 		return "request-repeated"
-	case (e.Remembers || e.Posted) && (e.wasInterrupted() || e.serviceFailed()) && (len(e.writes(key)) > 1 || len(e.Outputs) == 0):
+	case hasOutbox && (e.wasInterrupted() || e.serviceFailed()) && (len(e.writes(key)) > 1 || len(e.Outputs) == 0):
 		return "marked-after-send"
 	case e.checkedBeforePause() && e.has(func(l *story.Line) bool { return l.Change == story.Paused }):
 		return "check-then-write"
@@ -118,6 +119,13 @@ func (e *Observation) doubledOutside(key string) string {
 		return "retry-not-idempotent"
 	}
 	return ""
+}
+
+// relays reports whether a relay writes the topic, and the program has stored the record outside Kafka as it does without a failure.
+func (e *Observation) relays(key, topic string) bool {
+	return slices.Contains(e.Relayed, topic) && slices.ContainsFunc(e.Usual, func(y Yield) bool {
+		return !slices.Contains(e.Outputs, y.Effect) && y.Counts[key] > 0 && CountIn(e.Yields, y.Effect, key) == y.Counts[key]
+	})
 }
 
 // checkedBeforePause reports whether a write of the program under test to a service other than Kafka was held, and an

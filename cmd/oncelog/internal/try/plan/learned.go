@@ -39,6 +39,9 @@ type Learned struct {
 	Places      map[string]match.Place `json:"places,omitempty"`       // by output; without one, the first key in a result counts
 	Remarks     []string               `json:"remarks,omitempty"`      // sentences on the above, and on records without a result
 
+	Relayed    []string `json:"relayed,omitempty"`     // topics that it writes by a timer, after it has stored the results elsewhere
+	CalledLate []string `json:"called_late,omitempty"` // services that it calls for a record after the commit of that record
+
 	Remembers    bool           `json:"remembers,omitempty"`     // a producer writes nothing again when it is restarted
 	ConnectsLate bool           `json:"connects_late,omitempty"` // it then does not even connect
 	Startup      float64        `json:"startup,omitempty"`       // seconds from its start to its first Produce, or else its first request

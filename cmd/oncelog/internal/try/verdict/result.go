@@ -39,7 +39,7 @@ type Result struct {
 	Empty     []string `json:"empty,omitempty"`     // outputs that got nothing without a failure, and so have no verdict
 	Unchecked []string `json:"unchecked,omitempty"` // what the verdict does not cover, in sentences
 
-	EmptyTopics []string `json:"empty_topics,omitempty"` // those of Empty that --output names; they make the verdict incomplete
+	Unseen []string `json:"unseen,omitempty"` // those of Empty that the user has named; they make the verdict incomplete
 
 	Transactions *Transactions `json:"transactional_input,omitempty"` // nil if the program reads no topic
 

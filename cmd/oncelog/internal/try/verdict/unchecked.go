@@ -121,7 +121,7 @@ func (r *Result) setupGaps() (all []gap) {
 	}
 	if s.HasOtherEffects() && l.Written == 0 && len(s.Outputs) == 0 {
 		all = append(all, gap{"topics (the program wrote to none)", fmt.Sprintf("The program wrote to no topic, although oncelog "+
-			"waited %v. If it should, name the topic with --output, which also creates it.", s.Patience())})
+			"waited %v. If it should, name the topic with --output, which also creates it, or use a longer --quiet.", s.Patience())})
 	}
 	for _, topic := range l.Topics() {
 		if !story.IsState(topic) && !slices.Contains(slices.Concat(s.Inputs, s.Outputs), topic) {

@@ -110,7 +110,7 @@ func (r *Result) Admits(w *judge.Wrong) bool {
 }
 
 // Unproven returns sentences on why the expected guarantee, which Fails has accepted, holds only so
-// far: a value differs, a duplicate may hide a loss, untried failures could still break it, a wait was cut short, or a topic or
+// far: a value differs, a duplicate may hide a loss, untried failures could still break it, a wait was cut short, or an output or
 // the run with bad records was not judged. It returns "" if the guarantee was shown. If expected is "", missing evidence is
 // such a reason too.
 func (r *Result) Unproven(expected Guarantee) string {
@@ -134,10 +134,8 @@ func (r *Result) Unproven(expected Guarantee) string {
 		}
 		return r.Shortfall() + cmp.Or(r.HowToTryMore(), " The notes name the reason. If a run has missed its failure, run the try again.")
 	}
-	if len(r.EmptyTopics) > 0 {
-		return fmt.Sprintf("The topic %s of --output got no results without a failure, so it has no verdict. If the program "+
-			"writes it after more than %v, use a longer --quiet. If it is only for failures, name it with --topic or --dead-letter-topic.",
-			r.EmptyTopics[0], r.Settings.Patience())
+	if len(r.Unseen) > 0 {
+		return r.whyUnseen(r.Unseen[0])
 	}
 	if t := r.Transactions; expected == "" && t != nil && t.Outcome == Untried && r.Settings.TransactionalInput {
 		return "With input from transactions: " + t.What
@@ -146,6 +144,19 @@ func (r *Result) Unproven(expected Guarantee) string {
 		return "The run with bad records was not judged. " + bad.What
 	}
 	return ""
+}
+
+// whyUnseen returns sentences on an output that the user has named, and that got no results without a failure.
+func (r *Result) whyUnseen(name string) string {
+	subject, otherwise := name+" of --effects", "leave it out"
+	switch {
+	case slices.Contains(r.Settings.Outputs, name):
+		subject, otherwise = "The topic "+name+" of --output", "name it with --topic or --dead-letter-topic"
+	case slices.Contains(r.Settings.Calls, name):
+		subject, otherwise = name+" of --calls", "leave it out, and set the variable yourself"
+	}
+	return fmt.Sprintf("%s got no results without a failure, so it has no verdict. If the program writes it after more than %v, "+
+		"use a longer --quiet. If it is only for failures, %s.", subject, r.Settings.Patience(), otherwise)
 }
 
 // HowToTryMore returns a sentence, with a leading space, if the user's limits have ended the try early, or else "".
