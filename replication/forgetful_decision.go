@@ -59,6 +59,9 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 			all[node] = w
 		}
 	}
+	if replicas == nil {
+		dropOtherFounders(all, q.own)
+	}
 	voters := newestVoters(all, replicas)
 	d := readmissionDecision{term: q.own.term}
 	var best replicaStatus
@@ -102,6 +105,17 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 		d.quorum = allVoters
 	}
 	return d
+}
+
+// dropOtherFounders removes from all the brokers that would found the cluster with other voters than own, if none has more than its
+// first entry. That entry lists the voters, and no leader would replace it, because its index and term are the same in each log.
+func dropOtherFounders(all map[int32]replicaStatus, own replicaStatus) {
+	isFounded := slices.ContainsFunc(slices.Collect(maps.Values(all)), func(w replicaStatus) bool { return w.lastIndex > 1 })
+	if own.lastIndex == 1 && !isFounded {
+		maps.DeleteFunc(all, func(_ int32, w replicaStatus) bool {
+			return w.lastIndex == 1 && !slices.Equal(union(w.voters), union(own.voters))
+		})
+	}
 }
 
 // letsVote reports whether the decision lets the replica vote before it has caught up, because there is neither a majority

@@ -65,6 +65,7 @@ func TestDecideReadmission(t *testing.T) {
 		{"empty replicas wait for the third", three, replies{2: empty}, noQuorum, 1, 0},
 		{"empty founders wait for the third", nil, replies{2: empty}, noQuorum, 1, 0},
 		{"all founders of a cluster", nil, replies{2: empty, 3: empty}, allVoters, 1, 0},
+		{"a founder with other voters", nil, replies{2: empty, 3: with(empty, func(w *replicaStatus) { w.voters = five })}, noQuorum, 1, 0},
 		{"one empty founder", nil, nil, noQuorum, 1, 0},
 		{"a founder with entries", nil, replies{2: intact(4, 9, three...)}, noQuorum, 4, 0},
 	} {

@@ -101,7 +101,7 @@ func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 func (p *Partition) warnOfWait(missing []int32) {
 	if p.replicas() == nil {
 		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters. A new cluster needs all that "+
-			"controller.quorum.voters names: start them, or correct that setting. If a voter with data will not return, see "+
+			"controller.quorum.voters names, each with the same list: start them, or correct that setting. If a voter with data will not return, see "+
 			manual.URL+"guides/operating.md#two-of-three-copies-of-the-metadata-are-lost", "not_responding", missing)
 		return
 	}

@@ -256,19 +256,31 @@ func TestTheVotersCanBeCorrectedUntilAClusterIsFounded(t *testing.T) {
 	}
 }
 
-// startWithVoters starts a broker on each disk, and stops all after half a minute. It returns how many had started. The nth of
-// voters has the address of the nth broker.
-func startWithVoters(t *testing.T, network *memnet.Network, disks []vfs.FS, voters []int32) int {
+func TestFoundersWithDifferentVotersWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, disks := memnet.New(), []vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()}
+		wrong, right := []int32{1, 2, 3, 4}, []int32{1, 2, 3}
+		if ready := startWithVoters(t, network, disks, right, wrong, wrong); ready != 0 {
+			t.Errorf("%d brokers have started, although only one list was corrected", ready)
+		}
+		if ready := startWithVoters(t, network, disks, right); ready != len(disks) {
+			t.Errorf("%d brokers have started after all lists were corrected", ready)
+		}
+	})
+}
+
+// startWithVoters starts a broker on each disk, and stops all after half a minute. It returns how many had started. voters has
+// one list for all, or one for each. The nth of a list has the address of the nth broker.
+func startWithVoters(t *testing.T, network *memnet.Network, disks []vfs.FS, voters ...[]int32) int {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	addresses := map[int32]string{}
-	for i, id := range voters {
-		addresses[id] = fmt.Sprint("127.0.0.1:", 9191+i)
-	}
 	var ready atomic.Int32
 	var starts sync.WaitGroup
 	for i, disk := range disks {
-		node := int32(i + 1)
+		node, addresses := int32(i+1), map[int32]string{}
+		for at, id := range voters[i%len(voters)] {
+			addresses[id] = fmt.Sprint("127.0.0.1:", 9191+at)
+		}
 		properties := quorum.Settings(node, fmt.Sprint("PLAINTEXT://127.0.0.1:", 9091+i), fmt.Sprint("127.0.0.1:", 9191+i), addresses)
 		properties["cluster.id"] = "shop"
 		options := brokertest.Options{Properties: properties, Network: network, Host: brokertest.HostName(node), FS: disk}
