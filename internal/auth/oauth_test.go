@@ -336,7 +336,7 @@ func TestAnUnsecuredOptionAllowsUnsignedTokensUnlessSignedOnesAreConfigured(t *t
 		return nil, errors.New("there are no keys")
 	}
 	for name, value := range map[string]string{
-		"sasl.jaas.config":                   oauthModule + ` required clientId="admin";`,
+		"sasl.jaas.config":                   oauthModule + ` required unsecuredLoginStringClaim_sub="admin" oauth.jwks.endpoint.uri="file:///k";`,
 		"sasl.oauthbearer.jwks.endpoint.url": "file:///keys.json",
 		"sasl.oauthbearer.expected.issuer":   "issuer",
 		"sasl.oauthbearer.expected.audience": "kafka",

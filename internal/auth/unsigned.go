@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// asksForUnsigned reports whether an option of the login module, such as unsecuredLoginStringClaim_sub, is the only setting
-// about tokens. Any setting for signed ones outweighs it.
+// asksForUnsigned reports whether options of the login module such as unsecuredLoginStringClaim_sub are the only settings
+// about tokens. Any other option, or a setting for signed tokens, outweighs them.
 func asksForUnsigned(s Settings) bool {
 	forSigned := []string{
 		handlerClass, "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience",
@@ -23,8 +23,8 @@ func asksForUnsigned(s Settings) bool {
 		return false
 	}
 	options, err := jaasOptions(s, OAuthBearer) // checkModules reports the error
-	isUnsecured := func(name string) bool { return strings.HasPrefix(name, "unsecured") }
-	return err == nil && slices.ContainsFunc(slices.Collect(maps.Keys(options)), isUnsecured)
+	isOther := func(name string) bool { return !strings.HasPrefix(name, "unsecured") }
+	return err == nil && len(options) > 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(options)), isOther)
 }
 
 // newUnsecured returns a function that validates unsigned tokens, for tests: it checks their subject, times and
