@@ -132,7 +132,24 @@ func (p *past) findFault(cause Cause) (fault *history.Event, do string) {
 	group := p.h.Group(p.e.Group)
 	removal := history.Last(history.Before(group.Removals, p.e.Event), p.concerns)
 	change := cmp.Or(removal, history.Newest(history.Before(group.Changes, p.e.Event)))
-	return cmp.Or(diagnosis.GroupBlocker(p.h, change), p.heldPastMembership(removal)), checkRejoin
+	return cmp.Or(diagnosis.GroupBlocker(p.h, change), p.heldPastMembership(removal), p.killedCoordinator(removal)), checkRejoin
+}
+
+// killedCoordinator returns the fault that killed the broker of p.e before it had stored the member, or nil. A coordinator stores
+// its members only when a rebalance ends, and a client can repeat its request with the id from before the restart.
+func (p *past) killedCoordinator(removal *history.Event) *history.Event {
+	if removal != nil {
+		return nil
+	}
+	stable := history.Last(history.Before(p.h.Group(p.e.Group).Changes, p.e.Event), func(e *history.Event) bool {
+		return e.Assigned && p.concerns(e)
+	})
+	for _, o := range slices.Backward(p.h.Outages()) {
+		if o.Cause != nil && o.State == "killed" && o.Before(p.e.Event) && (stable == nil || stable.Before(o.Event)) {
+			return o.Cause.Event
+		}
+	}
+	return nil
 }
 
 // heldPastMembership returns the fault that held back the request p.e for a whole session, in which its member id ceased to
