@@ -36,6 +36,11 @@ const (
 	Planned Verdict = "PLAN"
 )
 
+// IsKnown reports whether v is one of the verdicts above.
+func (v Verdict) IsKnown() bool {
+	return slices.Contains([]Verdict{Pass, Fail, Skip, Note, ExpectedFail, UnexpectedPass, Planned}, v)
+}
+
 // bad reports whether the verdict fails the conformance run, that is, whether it is Fail or UnexpectedPass.
 func (v Verdict) bad() bool { return v == Fail || v == UnexpectedPass }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // JUnit writes a report as JUnit XML, with a suite for each area and a test for each case. A case whose difference is
-// only noted passes, with the difference in its output.
+// only noted passes, with the difference in its output. A run with a gap has one more test, which fails.
 func JUnit(w io.Writer, r conformance.Report) error {
 	root := junit.Suites{Name: "conformance", Time: junit.Seconds(r.Seconds)}
 	for _, area := range areas(r.Results) {
@@ -23,6 +23,10 @@ func JUnit(w io.Writer, r conformance.Report) error {
 			suite.Time += junit.Seconds(one.Seconds)
 		}
 		root.Suites = append(root.Suites, suite)
+	}
+	if gap := r.Gap(); gap != "" {
+		c := junit.Case{Name: "the run is complete", ClassName: "run", Failure: &junit.Message{Message: gap}}
+		root.Suites = append(root.Suites, junit.Suite{Name: "run", Timestamp: r.Started.Format(junit.Timestamp), Cases: []junit.Case{c}})
 	}
 	return junit.Write(w, root)
 }

@@ -27,3 +27,16 @@ func TestJUnitKeepsTheReleasedText(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestAnIncompleteRunFailsInJUnit(t *testing.T) {
+	for wasChecked, want := range map[bool]string{false: `failures="0"`, true: `failures="1"`} {
+		r := conformance.Report{Results: []conformance.Result{
+			{ID: "a/b/1", Verdict: conformance.Pass}, {ID: "a/b/2", Verdict: conformance.Skip, CheckedBefore: wasChecked},
+		}}
+		var text strings.Builder
+		err := JUnit(&text, r)
+		if root, _, _ := strings.Cut(text.String(), "<testsuite "); err != nil || !strings.Contains(root, want) {
+			t.Errorf("got %s, %v; want %s", root, err, want)
+		}
+	}
+}

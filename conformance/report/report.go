@@ -50,6 +50,11 @@ func Read(r io.Reader) (conformance.Report, error) {
 	if report.Schema != conformance.SchemaVersion {
 		return report, fmt.Errorf("%w: its schema is %d; this version of oncelog reads schema %d", ErrNotAReport, report.Schema, conformance.SchemaVersion)
 	}
+	for _, one := range report.Results {
+		if !one.Verdict.IsKnown() {
+			return report, fmt.Errorf("%w: %s has the unknown verdict %q", ErrNotAReport, one.ID, one.Verdict)
+		}
+	}
 	return report, nil
 }
 

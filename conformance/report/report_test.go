@@ -65,7 +65,9 @@ func TestJSONReadsBack(t *testing.T) {
 	if _, err := Read(strings.NewReader(strings.Replace(written, `"seed": 7`, `"seed": "7"`, 1))); err == nil || !strings.Contains(err.Error(), "line 6: json: cannot unmarshal string into Go struct field Report.seed") {
 		t.Errorf("a wrong field: %v, want its line", err)
 	}
-	for name, text := range map[string]string{"another version": `{"schema": 2}`, "no report": `[]`, "nothing": ``} {
+	for name, text := range map[string]string{
+		"another version": `{"schema": 2}`, "no report": `[]`, "nothing": ``, "an unknown verdict": strings.Replace(written, `"PASS"`, `"OK"`, 1),
+	} {
 		if _, err := Read(strings.NewReader(text)); !errors.Is(err, ErrNotAReport) {
 			t.Errorf("%s: %v, want %v", name, err, ErrNotAReport)
 		}
