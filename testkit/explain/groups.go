@@ -99,10 +99,12 @@ func (s *Summary) diagnoseSelected(
 	groups := []string{q.Group}
 	if q.Group == "" {
 		var listed kadm.ListedGroups
-		err := withinLimit(ctx, func() (err error) {
-			missing := leaders.Check(ctx, kadm.NewClient(client), leaders.Groups)
-			listed, err = x.ListGroups(ctx)
-			return cmp.Or(missing, err)
+		err := withinLimit(ctx, func() error {
+			gap, err := leaders.List(ctx, client, leaders.Groups, func() (err error) {
+				listed, err = x.ListGroups(ctx)
+				return err
+			})
+			return cmp.Or(gap, err)
 		})
 		if err != nil {
 			s.Unknown = append(s.Unknown, unknownProgress("some groups", err))

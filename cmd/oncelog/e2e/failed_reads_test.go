@@ -36,16 +36,17 @@ func TestAFailedReadIsNoEmptyResult(t *testing.T) {
 		"produce orders", "group seek billing orders", "produce orders --txn pay --hang", "user create bob", "acl add bob read topic:orders",
 	}}
 	for line, apis := range sweep.Map("cluster status", map[string]string{
-		"topic list":          "Metadata",
-		"topic config orders": "DescribeConfigs",
-		"group list":          "Metadata ListGroups",
-		"txn list":            "Metadata ListTransactions",
-		"txn describe pay":    "DescribeTransactions",
-		"txn find-hanging":    "Metadata DescribeConfigs DescribeProducers ListTransactions",
-		"user list":           "DescribeUserScramCredentials",
-		"acl list":            "DescribeAcls",
-		"cluster status":      "Metadata",
-		"consume orders -e":   "Metadata ListOffsets",
+		"topic list":            "Metadata",
+		"topic config orders":   "DescribeConfigs",
+		"topic describe orders": "ListOffsets",
+		"group list":            "Metadata ListGroups",
+		"txn list":              "Metadata ListTransactions",
+		"txn describe pay":      "DescribeTransactions",
+		"txn find-hanging":      "Metadata DescribeConfigs DescribeProducers ListTransactions",
+		"user list":             "DescribeUserScramCredentials",
+		"acl list":              "DescribeAcls",
+		"cluster status":        "Metadata",
+		"consume orders -e":     "Metadata ListOffsets",
 
 		"consume orders -e -o 2020-01-01": "ListOffsets",
 	}) {

@@ -69,8 +69,9 @@ type ClusterStatus struct {
 	TooFewReplicas []shortTopic  `json:"too_few_replicas,omitempty"`
 	Reassignment   *reassignment `json:"reassignment,omitempty"`
 
-	replicas map[int32]int // number of replicas by broker
-	refused  error         // of a request that a broker offers, but has rejected
+	replicas  map[int32]int // number of replicas by broker
+	unchecked error         // why TooFewReplicas is not known
+	refused   error         // of a request that a broker offers, but has rejected
 }
 
 // statusOf summarizes the metadata: the leaders and replicas of each broker, in order of id, and the partitions that
@@ -169,6 +170,9 @@ func clusterStatusCommand(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if status.unchecked != nil {
+			fmt.Fprintln(a.Err, "Not checked: the replicas of the internal topics. That needs the permission DescribeConfigs on the cluster.")
+		}
 		return cmp.Or(printStatus(a, status, access), status.verdict())
 	}
 	return &cobra.Command{
@@ -215,7 +219,7 @@ func fetchStatus(ctx context.Context, client *kgo.Client, election time.Duration
 	}
 	if at := slices.IndexFunc(meta.Brokers, func(b kadm.BrokerDetail) bool { return !slices.Contains(silent, b.NodeID) }); at >= 0 {
 		id := meta.Brokers[at].NodeID
-		status.refused = status.addShortTopics(meta.Topics, func() (map[string]int, error) { return readFactors(ctx, client, id) })
+		status.noteShortTopics(meta.Topics, func() (map[string]int, error) { return readFactors(ctx, client, id) })
 	}
 	if unknown != nil {
 		status.Quorum = unknown.Error()

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -41,6 +42,15 @@ type assignment struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
 	Replicas  []int32 `json:"replicas"`
+}
+
+// noteShortTopics calls addShortTopics. Its result is only a note, so a user who may not read the settings still gets a verdict.
+func (s *ClusterStatus) noteShortTopics(topics kadm.TopicDetails, factors func() (map[string]int, error)) {
+	if err := s.addShortTopics(topics, factors); errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		s.unchecked = err
+	} else {
+		s.refused = err
+	}
 }
 
 // addShortTopics adds the internal topics with too few replicas, and the reassignment that repairs them. s must list all

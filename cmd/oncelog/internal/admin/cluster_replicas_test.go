@@ -32,6 +32,9 @@ func TestShortTopics(t *testing.T) {
 	if err := s.addShortTopics(topics, denied); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		t.Errorf("without the settings: %v", err)
 	}
+	if s.noteShortTopics(topics, denied); s.verdict() != nil || s.unchecked == nil {
+		t.Errorf("without the permission, the verdict is %v, and the note %v", s.verdict(), s.unchecked)
+	}
 	single := ClusterStatus{Brokers: []clusterBroker{{ID: 2}}}
 	if err := single.addShortTopics(topics, denied); err != nil || single.TooFewReplicas != nil {
 		t.Errorf("one broker: %v, %v", single.TooFewReplicas, err)

@@ -45,7 +45,7 @@ no commits, and ? that its lag is not known.`,
 			return err
 		}
 		var lags map[string]console.GroupOverview
-		show, missing := coordinatorList{"groups", leaders.Groups}.read(ctx, admin, list, func() error { return printGroups(a, groups, lags) })
+		show, missing := coordinatorList{"groups", leaders.Groups}.read(ctx, client, list, func() error { return printGroups(a, groups, lags) })
 		if _, onTerminal := a.Out.(*cli.Terminal); !cmd.Flags().Changed("lag") {
 			withLag = onTerminal && a.Format == "table"
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/internal/leaders"
@@ -36,14 +37,10 @@ type coordinatorList struct {
 	topic string // in which the coordinators store them
 }
 
-// read calls list, and returns the results of a cli.PartialRead with show. The list is incomplete if a partition of
-// l.topic has no leader, or a broker does not respond.
-func (l coordinatorList) read(ctx context.Context, admin *kadm.Client, list, show func() error) (func() error, error) {
-	missing := leaders.Check(ctx, admin, l.topic) // first, because a leader that is elected later may not be in the list
-	if missing != nil && !errors.As(missing, new(leaders.MissingError)) {
-		return nil, missing
-	}
-	err := list()
+// read calls list, and returns the results of a cli.PartialRead with show. The list is incomplete if leaders.List
+// finds a gap, or a broker does not respond.
+func (l coordinatorList) read(ctx context.Context, client *kgo.Client, list, show func() error) (func() error, error) {
+	missing, err := leaders.List(ctx, client, l.topic, list)
 	switch {
 	case err == nil && missing == nil:
 		return show, nil

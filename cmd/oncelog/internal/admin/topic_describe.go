@@ -115,8 +115,8 @@ func addOffsets(ctx context.Context, leader kmsg.Requestor, rows []*PartitionRow
 				err := kerr.ErrorForCode(p.ErrorCode)
 				if row := byName[partitionName{t.Topic, p.Partition}]; row != nil && err == nil {
 					want.set(row, p.Offset)
-				} else if err = offsetError(err); err != nil && failed == nil {
-					failed = fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
+				} else if err != nil && failed == nil {
+					failed = fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, offsetError(err))
 				}
 			}
 		}
@@ -124,15 +124,12 @@ func addOffsets(ctx context.Context, leader kmsg.Requestor, rows []*PartitionRow
 	return failed
 }
 
-// offsetError returns the error that the command reports for an error code of one partition, or nil if a dash is enough.
+// offsetError returns the error that the command reports for an error code of one partition.
 func offsetError(err error) error {
-	switch {
-	case err == kerr.UnknownTopicOrPartition: // the leader has not learned of a new partition yet
+	if err == kerr.UnknownTopicOrPartition { // the leader has not learned of a new partition yet
 		return kerr.NotLeaderForPartition
-	case err == kerr.TopicAuthorizationFailed, cli.IsTransient(err):
-		return err
 	}
-	return nil
+	return err
 }
 
 func offsetsRequest(rows []*PartitionRow, timestamp int64, isolation int8) *kmsg.ListOffsetsRequest {

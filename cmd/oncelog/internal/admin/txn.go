@@ -45,7 +45,7 @@ func txnList(a *cli.App) *cobra.Command {
 				return err
 			}
 			show := func() error { return a.PrintListing(found) }
-			return coordinatorList{"transactional ids", leaders.Transactions}.read(ctx, admin, list, show)
+			return coordinatorList{"transactional ids", leaders.Transactions}.read(ctx, client, list, show)
 		}),
 	}
 }

@@ -154,7 +154,7 @@ func (f *whyFlags) printJSON(ctx context.Context, a *cli.App, client *kgo.Client
 	var unchecked error
 	if len(found) == 0 {
 		var missing string
-		if missing, unchecked = f.missing(ctx, a.AdminOf(client)); missing != "" {
+		if missing, unchecked = f.missing(ctx, client); missing != "" {
 			fmt.Fprintln(a.Err, missing)
 		}
 	}
@@ -186,10 +186,11 @@ func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client
 	var unchecked error
 	if len(summary.Entries) == 0 {
 		var missing string
-		missing, unchecked = f.missing(ctx, a.AdminOf(client))
+		missing, unchecked = f.missing(ctx, client)
 		if isExplained := f.topic == "" && len(summary.Present) > 0; missing != "" && !isExplained {
+			printNotes(a, notes)
 			fmt.Fprintln(a.Err, missing)
-			return nil
+			return incomplete(summary.Unknown, nil)
 		}
 		notes = f.nothingFound(summary)
 	}
@@ -205,14 +206,18 @@ func printNotes(a *cli.App, notes []string) {
 }
 
 // missing returns a message if the group or topic that the flags name does not exist, and "" otherwise.
-func (f *whyFlags) missing(ctx context.Context, admin *kadm.Client) (string, error) {
+func (f *whyFlags) missing(ctx context.Context, client *kgo.Client) (string, error) {
+	admin := kadm.NewClient(client)
 	if f.group != "" {
-		isComplete := leaders.Check(ctx, admin, leaders.Groups) == nil
-		groups, err := admin.ListGroups(ctx)
+		var groups kadm.ListedGroups
+		gap, err := leaders.List(ctx, client, leaders.Groups, func() (err error) {
+			groups, err = admin.ListGroups(ctx)
+			return err
+		})
 		if err != nil {
 			return "", fmt.Errorf("list the groups: %w", err)
 		}
-		if _, exists := groups[f.group]; !exists && isComplete {
+		if _, exists := groups[f.group]; !exists && gap == nil {
 			return cli.NoSuch("group", f.group, groups.Groups()), nil
 		}
 	}

@@ -119,7 +119,9 @@ func (w *responseWatcher) unansweredFetches(patience time.Duration) error {
 	defer w.mu.Unlock()
 	for at, series := range w.fetches {
 		if series.count > 1 && series.ended.Sub(series.began) >= patience {
-			return Failed(ExitUnreachable, "the fetches get no response: %s for %v; see: oncelog cluster status", at, patience)
+			each := series.ended.Sub(series.began) / time.Duration(series.count)
+			return Failed(ExitUnreachable, "the fetches get no response in time: %s in %d attempts of about %v. "+
+				"If it is only slow, use a longer --timeout; otherwise see: oncelog cluster status", at, series.count, each.Round(time.Second/10))
 		}
 	}
 	return nil
