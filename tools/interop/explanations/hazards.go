@@ -73,7 +73,8 @@ var hazards = []hazard{
 	{name: "expired id", play: (*scene).expireID, harm: noProgress, clients: allThree, immune: []string{confluent},
 		says: "expired id", advice: "new producer", causes: "expired id"},
 	{name: "open transaction", play: (*scene).holdBack, harm: noProgress, clients: allThree,
-		says: "Group billing waits .* transaction " + transactionalID, advice: "oncelog txn (abort|explain) " + transactionalID, causes: fenced},
+		says: "Group billing waits .* transaction " + transactionalID, advice: "oncelog txn (abort|explain) " + transactionalID,
+		causes: "fenced by an oncelog command"},
 
 	{name: "abort before offsets", play: func(s *scene) { s.abortWithoutSeek(false) }, harm: loss, clients: allThree,
 		says: "did not fetch the records again", advice: "seek", causes: rewound},
