@@ -188,9 +188,9 @@ func (f *whyFlags) printText(ctx context.Context, a *cli.App, client *kgo.Client
 		var missing string
 		missing, unchecked = f.missing(ctx, client)
 		if isExplained := f.topic == "" && len(summary.Present) > 0; missing != "" && !isExplained {
-			printNotes(a, notes)
-			fmt.Fprintln(a.Err, missing)
-			return incomplete(summary.Unknown, nil)
+			gaps := slices.DeleteFunc(notes, func(note string) bool { return strings.Contains(note, missing) })
+			printNotes(a, append(gaps, missing))
+			return incomplete(gaps, nil)
 		}
 		notes = f.nothingFound(summary)
 	}

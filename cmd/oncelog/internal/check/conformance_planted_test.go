@@ -267,7 +267,7 @@ func TestExpectFileInEachEncoding(t *testing.T) {
 		return []string{text, "\ufeff" + text, string(little), string(big)}
 	}
 	for text, want := range map[string]struct{ report, list, fails bool }{
-		"\n{\"schema\": 1,\n\"results\": [{\"id\": \"a/b/1\"}]}\n": {report: true},
+		"\n{\"schema\": 1,\n\"results\": [{\"id\": \"a/b/1\", \"verdict\": \"PASS\"}]}\n": {report: true},
 		"# {\nread/aborted/1\n": {list: true},
 		"{}":                    {fails: true},
 		`{"schema": 1,`:         {fails: true},
