@@ -86,6 +86,7 @@ package broker
 //	exclusive_access.go     lets one client go first, on all brokers
 //	clock.go                moves the cluster's clock forward
 //	topic_rules.go          validates topics and groups without a running broker
+//	idle_settings.go        reads the settings of a test's wait until idle
 //
 // The strict mode:
 //

@@ -94,6 +94,7 @@ func (s *session) holdBack(ctx context.Context, e *exchange, frame []byte, answe
 // wait blocks until the Delay, Reorder or Hold rule of hit lets its message go. It records the outcome, which for Hold is held,
 // and returns an error if ctx ends first.
 func (s *session) wait(ctx context.Context, hit *fault.Hit, held string) error {
+	defer s.p.stall(hit)()
 	switch hit.Act {
 	case fault.Delay:
 		outcome, err := delay(ctx, hit)
@@ -226,7 +227,9 @@ func (s *session) duplicate(ctx context.Context, e *exchange, frame []byte, answ
 func (s *session) sendDuplicate(e *exchange) {
 	p, hit, frame, node := s.p, e.takeHit(), e.frame, s.node
 	e.frame = nil
+	sent := p.stall(hit)
 	p.wg.Go(func() {
+		defer sent()
 		defer e.endWrite()
 		defer p.requests.drop(len(frame))
 		if hit.Rule.After > 0 {
@@ -313,7 +316,7 @@ func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Req
 		e.takeHit().Fail(err)
 		return s.forward(ctx, e, frame, true)
 	}
-	e.removal = s.p.removeMember(ctx, e.hit, nil)
+	e.removal = s.removeMember(ctx, e.hit, nil)
 	return s.enqueue(ctx, e)
 }
 
@@ -337,6 +340,11 @@ func (s *session) endSession(ctx context.Context, e *exchange, request kmsg.Requ
 	} else {
 		return s.forward(ctx, e, frame, true)
 	}
+	return s.respondWithError(ctx, e, request, code)
+}
+
+// respondWithError queues an error response for a request that no rule has hit, instead of forwarding it.
+func (s *session) respondWithError(ctx context.Context, e *exchange, request kmsg.Request, code int16) error {
 	response, err := errorResponse(request, code)
 	if err == nil {
 		e.local, err = protocol.AppendResponse(nil, e.request.CorrelationID, response)

@@ -61,6 +61,17 @@ func (p *Proxy) beginCommit(e *exchange, message kmsg.Request) *commits.Attempt 
 	return tracker.Begin(r)
 }
 
+// stall records for the waits that the fault of hit puts off the outcome of its request, until the caller calls end.
+func (p *Proxy) stall(hit *fault.Hit) (end func()) {
+	e := &hit.Event
+	s := commits.Stalled{Client: e.ClientID, API: kmsg.Key(e.Key), Groups: e.Groups, Rule: commits.Rule{ID: hit.RuleID, Act: string(hit.Act)}}
+	for _, part := range e.Parts {
+		s.Topics = append(s.Topics, part.Topic)
+	}
+	s.Topics = slices.Compact(s.Topics)
+	return commits.Of(p.faults).Stall(s)
+}
+
 // indefinitely stands for the duration of a Hold rule without for=.
 const indefinitely = 24 * time.Hour
 

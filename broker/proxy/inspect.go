@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
@@ -35,6 +36,9 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	frame, message, err := s.readRequest(e, size)
 	if err != nil {
 		return err
+	}
+	if s.commitsAfterRemoval(message) {
+		return s.respondWithError(ctx, e, message, kerr.UnknownMemberID.Code)
 	}
 	s.p.findChanges(e, message)
 	s.seePositions(e, message)

@@ -32,7 +32,7 @@ func removesMember(hit *fault.Hit) bool { return hit.Rule.Code == kerr.UnknownMe
 
 // removeMember removes the sender of the request of hit from its group, if the rule gives it
 // UNKNOWN_MEMBER_ID. response is that of the broker, or nil. It returns the end of the hit's outcome.
-func (p *Proxy) removeMember(ctx context.Context, hit *fault.Hit, response kmsg.Response) string {
+func (s *session) removeMember(ctx context.Context, hit *fault.Hit, response kmsg.Response) string {
 	if !removesMember(hit) || len(hit.Event.Groups) == 0 {
 		return ""
 	}
@@ -42,16 +42,33 @@ func (p *Proxy) removeMember(ctx context.Context, hit *fault.Hit, response kmsg.
 	ctx, cancel := context.WithTimeout(ctx, removalTime)
 	defer cancel()
 	for {
-		switch err := p.leave(ctx, &hit.Event); {
+		switch err := s.p.leave(ctx, &hit.Event); {
 		case err == nil:
+			s.removedFrom.Store(new(hit.Event.Groups[0]))
 			return ", and the member was removed from its group"
 		case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.GroupIDNotFound): // it was no member
 			return ""
 		case !kerr.IsRetriable(err) || !sleep.For(ctx, bumpPause):
-			p.logger.Warn("could not remove a member from its group", "rule", hit.RuleID, "group", hit.Event.Groups[0], "error", err)
+			s.p.logger.Warn("could not remove a member from its group", "rule", hit.RuleID, "group", hit.Event.Groups[0], "error", err)
 			return fmt.Sprint(", but the member could not be removed from its group: ", err)
 		}
 	}
+}
+
+// seeJoin forgets the removal of the session's member when the client joins again.
+func (s *session) seeJoin(r protocol.Request) {
+	if api := kmsg.Key(r.Key); api == kmsg.JoinGroup || api == kmsg.ConsumerGroupHeartbeat {
+		s.removedFrom.Store(nil)
+	}
+}
+
+// commitsAfterRemoval reports whether a request is a commit without a member id, by a member that a rule has removed and
+// that has not joined again. An empty group would accept it, so the rule would cause no redelivery. Kafka rejects it
+// if the group has another member.
+func (s *session) commitsAfterRemoval(request kmsg.Request) bool {
+	commit, isCommit := request.(*kmsg.OffsetCommitRequest)
+	group := s.removedFrom.Load()
+	return isCommit && group != nil && commit.Group == *group && commit.MemberID == ""
 }
 
 // newMember returns the member id that a response gives to a joining client, or "".

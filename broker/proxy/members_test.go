@@ -92,6 +92,21 @@ func TestAnInjectedUnknownMemberIDRemovesTheMember(t *testing.T) {
 	}
 }
 
+// aiokafka's auto-commit repeats the commit without a member id.
+func TestARemovedMemberCannotCommitUntilItJoinsAgain(t *testing.T) {
+	for _, at := range []string{"request", "response"} {
+		inShop(t, at, func(s *shop, conn *rawConn) {
+			commit := s.join(classicGroup, nil)[1]
+			s.rule("error api=OffsetCommit code=UNKNOWN_MEMBER_ID at=" + at)
+			s.want("the member's commit", outcomeOf(conn.call(commit)), "UNKNOWN_MEMBER_ID")
+			s.want("its commit without an id", outcomeOf(conn.call(committing("billing", 2, orders))), "UNKNOWN_MEMBER_ID")
+			s.want("its commit for another group", outcomeOf(conn.call(committing("audit", 2, orders))), "ok")
+			s.want("its join", outcomeOf(conn.call(joining(nil))), "MEMBER_ID_REQUIRED")
+			s.want("its next commit", outcomeOf(conn.call(committing("billing", 2, orders))), "ok")
+		})
+	}
+}
+
 func TestAMemberWhoseJoinGetsUnknownMemberIDIsRemoved(t *testing.T) {
 	inShop(t, "static", func(s *shop, conn *rawConn) {
 		s.direct.must(committing("any", 0, audit))

@@ -54,6 +54,7 @@ func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) 
 	hit.Delivered = event.Dropped
 	if hit.Rule.Then == "hang" {
 		hit.Action = cmp.Or(hit.Action, event.Hang)
+		defer s.p.stall(hit)()
 	}
 	if e.silent && hit.Act == fault.LoseAnswer {
 		hit.Miss(outcome + ": a request with acks=0 gets no response that could be lost")
@@ -150,7 +151,9 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		_, err := client.Write(frame[:len(frame)/2])
 		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the response was sent"), err)
 	case fault.Delay:
+		end := s.p.stall(e.hit)
 		delayed, err := delay(ctx, e.hit)
+		end()
 		if err != nil {
 			e.takeHit().Done(delayed) // the client has given up, which is an effect of the delay
 			return err
@@ -158,7 +161,7 @@ func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []b
 		e.hit.Delivered = event.Delayed
 		outcome += ", which was " + delayed
 	case fault.Error:
-		outcome += ", which was replaced with " + wire.CodeName(rule.Code) + s.p.removeMember(ctx, e.hit, response)
+		outcome += ", which was replaced with " + wire.CodeName(rule.Code) + s.removeMember(ctx, e.hit, response)
 		e.refusal.code = rule.Code // a fetch that has matched by its records has no plan
 		if e.replacement != nil {
 			response = e.replacement

@@ -46,6 +46,8 @@ type session struct {
 
 	endedBy atomic.Pointer[string] // the id of the rule after whose fault nothing is forwarded
 	fetch   atomic.Pointer[keptFetch]
+
+	removedFrom atomic.Pointer[string] // the group from which a rule has removed the client, until it joins again
 }
 
 func newSession(p *Proxy, client, upstream net.Conn, node int32) *session {
@@ -106,6 +108,7 @@ func (s *session) forwardRequests(ctx context.Context) error {
 			return fmt.Errorf("SaslHandshake v0 is not supported; use v1: %w", protocol.ErrClose)
 		}
 		s.identify(request)
+		s.seeJoin(request)
 		e := &exchange{request: request}
 		s.keepFetch(e, head, size)
 		if deletesOffsets(request) {

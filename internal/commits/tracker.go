@@ -33,6 +33,9 @@ type Tracker struct {
 	offsets map[string]map[key]bool // by transactional ID: the partitions of its TxnOffsetCommit requests
 	staged  int                     // the number of keys in offsets
 	writes  map[int64]*Write        // by number
+
+	stalls    map[*Stalled]int64 // with their numbers
+	lastStall int64
 }
 
 // A Holder gives a Tracker to the struct that embeds it, without adding to that struct's exported API.

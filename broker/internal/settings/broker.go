@@ -98,6 +98,8 @@ type Broker struct {
 	fsync           string
 	EventsKept      int32
 	ResetEnabled    bool
+	IdleIgnore      []string
+	IdleQuiet       time.Duration
 	Strict          bool
 	FirstProducerID int32
 
@@ -362,6 +364,11 @@ var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKe
 	{name: "oncelog.fsync", typ: typeString, def: "never", check: fsyncPolicy, bind: func(s *Broker) any { return &s.fsync },
 		doc: "When the broker forces records to the disk: always (before it acknowledges them), interval=500ms, or never (the " +
 			"operating system decides, as with Kafka)."},
+	{name: "oncelog.idle.ignore", typ: typeList, def: "", bind: func(s *Broker) any { return &s.IdleIgnore },
+		doc: "The groups and topics that are not part of a test's work, so that the wait until idle ignores them. In a name, * stands " +
+			"for any text."},
+	{name: "oncelog.idle.quiet.ms", typ: typeInt, def: "1500", check: atLeast(1), bind: func(s *Broker) any { return &s.IdleQuiet },
+		doc: "How long nothing must happen before the wait until idle ends."},
 	{name: "oncelog.reset.enable", typ: typeBoolean, def: "false", bind: func(s *Broker) any { return &s.ResetEnabled },
 		doc: "Whether oncelog clear, oncelog reset and their HTTP routes can delete all records, topics and groups, for tests."},
 	{name: "oncelog.strict", typ: typeBoolean, def: "false", internal: true, bind: func(s *Broker) any { return &s.Strict },
