@@ -4,8 +4,8 @@
 //   - [Start] starts one broker. [StartCluster] starts several, which a test can kill and restart.
 //   - [Server.Fault] loses, delays, repeats or rejects the requests of clients, and breaks transactions.
 //     [Cluster.Fault] also kills, pauses and isolates brokers, and breaks their disks.
-//   - [Server.WaitFor], [Server.WaitForTransaction], [Server.WaitForHit] and [Server.Records]
-//     replace sleeps. A [Cluster] has them too.
+//   - [Server.Send], [Server.WaitUntilIdle] and [Server.Records] are the steps of a test without
+//     sleeps. A [Cluster] has them too.
 //   - [Server.Clear], [Server.Reset] and [Server.ResetTo] let several tests use one broker.
 //
 // If a test fails, its log shows which records were lost, duplicated or rejected, and why; see [Server.Explain].

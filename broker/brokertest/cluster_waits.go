@@ -4,9 +4,15 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/oncelog/oncelog/testkit/await"
 )
+
+// WaitUntilIdle waits until the service has done all its work, as [Server.WaitUntilIdle] does. At least one broker must run.
+func (c *Cluster) WaitUntilIdle(ctx context.Context) error {
+	if s := c.anyServer(); s != nil {
+		return s.WaitUntilIdle(ctx)
+	}
+	return errNoneRuns
+}
 
 // WaitFor waits until a group has read the topics, as [Server.WaitFor] does. At least one broker must run.
 func (c *Cluster) WaitFor(ctx context.Context, group string, topics ...string) error {
@@ -35,7 +41,7 @@ func (c *Cluster) WaitForTransaction(ctx context.Context, id string) (committed 
 
 // WaitForHit waits until a rule has hit, as [Server.WaitForHit] does.
 func (c *Cluster) WaitForHit(ctx context.Context, rule string) error {
-	return (&await.Cluster{Faults: &c.faults.rules}).Hit(ctx, rule)
+	return c.faults.awaitHit(ctx, rule, c.given.Events)
 }
 
 // Records returns the committed records of a topic, as [Server.Records] does. At least one broker must run.

@@ -89,6 +89,7 @@ type faults struct {
 	killed atomic.Pointer[Server] // the last broker that the test itself has killed
 	atKill atomic.Int64           // the clients' progress at that time
 	reads  await.Reads
+	steps  await.Journal
 
 	logins   ownLogins
 	failures failures

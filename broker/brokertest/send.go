@@ -48,7 +48,9 @@ func (s *Server) SendRecords(ctx context.Context, topic string, records ...Recor
 	if err != nil {
 		return err
 	}
-	return explainDenial(fixture.Send(ctx, &lines, rules, fixture.PlainReport{Events: s.Events().Sink(-1)}, s.reach()...))
+	topics, err := fixture.Send(ctx, &lines, rules, fixture.PlainReport{Events: s.Events().Sink(-1)}, s.reach()...)
+	s.faults.steps.Sent(s.Events(), topics)
+	return explainDenial(err)
 }
 
 func (r Record) fixtureLine(topic string) map[string]any {

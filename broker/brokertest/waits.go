@@ -16,6 +16,14 @@ import (
 // This file contains waits that replace sleeps in tests. Each method returns as soon as its condition holds. When ctx
 // ends, or after 30 s if ctx has no deadline, it returns an error that describes what is missing and why.
 
+// WaitUntilIdle waits until the service under test has done all its work: a group has committed each record of Send, no group
+// has records left, no transaction or faulted request is open, and nothing has happened for 1.5 s. Its default timeout is 60 s.
+// It fails early if a group has skipped a record. The properties oncelog.idle.quiet.ms and oncelog.idle.ignore set the quiet
+// period, and the groups and topics that are not part of the work.
+func (s *Server) WaitUntilIdle(ctx context.Context) error {
+	return s.await(func(c *await.Cluster) error { return c.Idle(ctx) })
+}
+
 // WaitFor waits until a group has read all committed records that are in the topics now. If a Fault has affected the
 // last commit, it also waits until the client has received a successful response, or logs a note if the client does not retry.
 // If the topics have no new records, it first waits 200 ms for one. If they have none at all, it waits
@@ -45,13 +53,18 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 // WaitForHit waits until a rule has hit, so that the test can act at that step of its service. rule
 // is the text that was passed to Fault. At the timeout, the error says what the rule has seen.
 func (s *Server) WaitForHit(ctx context.Context, rule string) error {
-	return (&await.Cluster{Faults: &s.faults.rules}).Hit(ctx, rule)
+	return s.faults.awaitHit(ctx, rule, s.Events())
+}
+
+func (f *faults) awaitHit(ctx context.Context, rule string, events *event.Ring) error {
+	return (&await.Cluster{Faults: &f.rules, Tests: await.Tests{Journal: &f.steps, Events: events}}).Hit(ctx, rule)
 }
 
 // Records returns the records of a topic that a read_committed consumer gets, sorted by partition
 // and offset. With a count, it first waits until there are that many, and returns all that are there.
 // With a count of 0, it returns an error if the topic does not exist. It then waits up to 2 s for open
 // transactions, and until the timeout if committed records lie behind one.
+// While the test has a Fault, it also waits for the connected groups and for the quiet period of WaitUntilIdle.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
 	s.faults.failures.named.Add("", topic)
 	err = s.await(func(c *await.Cluster) (err error) {
@@ -85,15 +98,26 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	if err := s.faults.rules.End(ctx); err != nil {
 		return err
 	}
-	return ready.Replace(ctx, s.current(), s.reach()...)
+	if err := ready.Replace(ctx, s.current(), s.reach()...); err != nil {
+		return err
+	}
+	s.faults.steps.Loaded(s.Events(), ready.TopicsWithRecords())
+	return nil
 }
 
 func (s *Server) await(wait func(*await.Cluster) error) error {
+	settings, err := broker.IdleSettingsOf(s.properties)
+	if err != nil {
+		return err
+	}
 	client, err := kgo.NewClient(append(logread.ClientOptions(), append(s.reach(), kgo.ClientID(await.ClientID))...)...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	events := func(context.Context) []event.Event { return s.clientEvents() }
-	return explainDenial(wait(&await.Cluster{Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads}))
+	tests := await.Tests{IdleSettings: settings, Journal: &s.faults.steps, Events: s.Events()}
+	return explainDenial(wait(&await.Cluster{
+		Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads, Tests: tests,
+	}))
 }

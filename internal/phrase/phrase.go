@@ -24,8 +24,14 @@ func AndMore(list string, more int) string {
 }
 
 // NoSuch returns the message that a name of some kind, such as a topic, does not exist. It ends with the result of [DidYouMean].
+// For a group, it also suggests a name with a prefix or a suffix, which frameworks add.
 func NoSuch(kind, name string, known []string) string {
-	return fmt.Sprintf("%s %s does not exist%s", kind, name, DidYouMean(name, known))
+	suggestion := DidYouMean(name, known)
+	extends := func(other string) bool { return other != name && (strings.HasPrefix(other, name) || strings.HasSuffix(other, name)) }
+	if i := slices.IndexFunc(known, extends); suggestion == "" && kind == "group" && name != "" && i >= 0 {
+		suggestion = "; did you mean " + known[i] + "?"
+	}
+	return fmt.Sprintf("%s %s does not exist%s", kind, name, suggestion)
 }
 
 // DidYouMean returns "; did you mean X?" with the other known name that is nearest to name, or "" if none is near.

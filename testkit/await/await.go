@@ -1,9 +1,12 @@
 // Package await waits until a condition holds in a cluster, and explains what is missing if the timeout expires first.
-// It uses ordinary client requests, so it works with any broker.
+// It uses ordinary client requests, so all waits but Idle work with any broker.
 //
 // This package is part of oncelog's implementation; docs/guides/go.md lists the packages to use.
 //
-//	group.go        a group has read topics, as package progress measures it
+//	idle.go         the service has done all its work, as package idle decides
+//	idle_facts.go   collects the facts for that; idle_groups.go those of the groups, and journal.go the steps of the test
+//	settle.go       the part of that wait that precedes a read while a rule is active
+//	group.go        a group has read topics, as package progress measures it; skipped.go ends that wait early
 //	input.go        input that arrives during or after such a wait
 //	empty.go        such a wait for topics without records
 //	repartition.go  follows the group through its repartition topics
@@ -23,7 +26,7 @@
 //
 //	inputTime, lateInputTime     for input that a producer has not sent yet
 //	fetchTimeout, pollTimeout    for members that do not fetch
-//	retryTime                    for a client whose commit has failed
+//	commits.RetryTime            for a client whose commit has failed
 //	openTime                     for a transaction at which a read stops
 package await
 
@@ -60,6 +63,8 @@ type Cluster struct {
 	Faults *fault.Set
 	// Reads is where Records and Group remember what they have seen, for NoteUnread and the next Group. It may be nil.
 	Reads *Reads
+	// Tests is zero unless the brokers are those of a test. Idle needs it, and Records waits for faults only with it.
+	Tests Tests
 
 	// reserve, if not nil, is called by Records with the total size of its records. An error stops the wait.
 	reserve func(bytes int64) error

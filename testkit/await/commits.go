@@ -15,18 +15,13 @@ import (
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
 
-// retryTime is how long a client may take to repeat a commit that has failed. It is longer than the first backoff of
-// common clients, and leaves a test time to end within Jest's default timeout of 5 s. It begins again when a producer
-// aborts or restarts.
-const retryTime = 2 * time.Second
-
 // A confirmation is a wait for the clients of a group or a transactional ID to learn that their commits have succeeded.
 type confirmation struct {
 	*Cluster
 	subject commits.Subject
 	topics  []string // of a group
 
-	retry time.Duration // retryTime, or less if the timeout is short
+	retry time.Duration // commits.RetryTime, or less if the timeout is short; it begins again when a producer aborts or restarts
 	last  int64         // the number of the newest request at the first poll, or -1; later commits do not count, but retries do
 	open  []commits.Unconfirmed
 }
@@ -37,7 +32,7 @@ type confirmation struct {
 // It covers only the commits that had begun at its first poll, so a client that commits all the
 // time cannot prolong it.
 func (c *Cluster) awaitCommits(ctx context.Context, subject commits.Subject, topics []string) (*confirmation, error) {
-	w := &confirmation{Cluster: c, subject: subject, topics: topics, retry: min(retryTime, timeLeft(ctx)/2), last: -1}
+	w := &confirmation{Cluster: c, subject: subject, topics: topics, retry: min(commits.RetryTime, timeLeft(ctx)/2), last: -1}
 	return w, c.until(ctx, w.done, w.missing)
 }
 

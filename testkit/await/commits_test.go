@@ -224,8 +224,8 @@ func TestAWaitLastsUntilALateDuplicateIsStored(t *testing.T) {
 			s.server.Fault(s.T, fmt.Sprint("duplicate api=Produce topic=orders after=", c.after))
 			s.produce(s.client(c.options...), 1)
 			notes.expect(c.ends, c.note, s.waitFor("billing"))
-			if keys := s.keys("orders", 0); keys != c.keys {
-				s.Errorf("the keys are %q, want %q", keys, c.keys)
+			if records, err := s.throughProxy(notes)(s.Context(), "orders", 0); len(records) != len(c.keys) || err != nil {
+				s.Errorf("%d records, %v; want %d", len(records), err, len(c.keys))
 			}
 			s.after(c.after+time.Second, func() {}) // the fault must happen before the test ends
 		})

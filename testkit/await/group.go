@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/phrase"
@@ -23,6 +24,7 @@ type reading struct {
 	examiner *diagnosis.Examiner      // set at the timeout
 	emptied  map[progress.Place]int64 // the ends at the call, if all records before them were deleted
 	idle     progress.Group           // set if the group has had nothing to consume
+	checked  time.Time                // when doneOrSkipped last looked for skipped records
 }
 
 // Group waits until a group has consumed the topics: its committed offsets are past every committed record that existed
@@ -38,6 +40,8 @@ type reading struct {
 // If a fault has hit the last commit, Group also waits until the client has had a successful response or has left. It calls
 // Note if the client does not repeat a failed commit.
 //
+// Group fails early if the group has skipped all records that it has left.
+//
 // If there is nothing to consume, Group waits until the group exists and may read the topics, and
 // calls Note unless they look like unused retry topics.
 func (c *Cluster) Group(ctx context.Context, group string, topics ...string) error {
@@ -47,6 +51,7 @@ func (c *Cluster) Group(ctx context.Context, group string, topics ...string) err
 	}
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
+	c.endHit()
 	err := r.wait(ctx)
 	if err != nil && r.Unknown != "" && !errors.Is(err, context.Canceled) && !errors.As(err, new(*MissingError)) {
 		err = &MissingError{c.noSuchTopic(ctx, r.Unknown)} // the timeout was shorter than the time allowed for a new topic
@@ -80,7 +85,7 @@ func (r *reading) wait(ctx context.Context) error {
 func (r *reading) awaitInput(ctx context.Context) error {
 	arrived, done, err := r.allowForInput(ctx)
 	if err == nil && !done {
-		err = r.cluster.until(ctx, r.done, r.missing)
+		err = r.cluster.until(ctx, r.doneOrSkipped, r.missing)
 	}
 	if err == nil && arrived {
 		r.Extend() // the producer was not flushed, so more batches may have followed the first

@@ -38,39 +38,51 @@ const (
 	collectInterval = 8 << 20
 )
 
+// IdlePath is the path of the wait until idle.
+const IdlePath = "/api/wait/idle"
+
 // Ended is the response of /api/wait/transaction.
 type Ended struct {
 	Committed bool `json:"committed"` // false if it was aborted
 }
 
-// A handler serves the paths below /api/wait.
-type handler struct {
-	reach  []kgo.Opt
-	events *event.Ring
-	faults *fault.Set
-	reads  Reads
-	slots  chan struct{} // a semaphore for concurrent waits
-	held   atomic.Int64  // bytes of records
-	added  atomic.Int64  // bytes that count toward collectInterval
-	noted  atomic.Uint64 // the number of the newest event that noteRuleSets has seen
+// Config describes the brokers of a Handler. All fields but Reach may be zero.
+type Config struct {
+	Reach  []kgo.Opt // the options for connecting to them
+	Faults *fault.Set
+	Tests
+	// CatchUp adds the newest events of brokers in other processes to Events.
+	CatchUp func(context.Context)
 }
 
-// Handler returns an HTTP handler for the following requests. Each takes ?timeout=30s, which is also the default. reach
-// holds the options for connecting to the cluster; events and faults may be nil (see Cluster).
+// A handler serves the paths below /api/wait.
+type handler struct {
+	Config
+	reads Reads
+	slots chan struct{} // a semaphore for concurrent waits
+	held  atomic.Int64  // bytes of records
+	added atomic.Int64  // bytes that count toward collectInterval
+	noted atomic.Uint64 // the number of the newest event that noteRuleSets has seen
+}
+
+// Handler returns an HTTP handler for the following requests. Each takes ?timeout=30s, which is also the default.
 //
+//	GET /api/wait/idle                                returns 204 once the service has done all its work; its default timeout is 60s
 //	GET /api/wait/group?group=billing&topic=orders    returns 204 once the group has read the topic; repeat topic= for several
 //	GET /api/wait/group?group=billing&members=2       returns 204 once the group has that many members, and they fetch
 //	GET /api/wait/records?topic=receipts&count=3      returns all records once there are that many: a JSON array of a fixture.Record each;
 //	                                                  without a count, a missing topic has the status 404
-//	GET /api/wait/unread?topic=receipts               returns 204, with a note if the topic has grown since the last read or wait
+//	GET /api/wait/unread?topic=receipts               returns 204, with a note if the topic has grown since the last read or wait;
+//	                                                  without a topic, only if a client has written late after a wait until idle
 //	GET /api/wait/transaction?id=pay-1                returns an Ended
 //	GET /api/wait/hit?rule=drop+api=EndTxn            returns 204 once the active rule with that text has hit
 //
 // At the timeout, the status is 504, and the error names the unmet condition. The header Oncelog-Note carries the texts
 // of Cluster.Note.
-func Handler(reach []kgo.Opt, events *event.Ring, faults *fault.Set) http.Handler {
-	h := &handler{reach: reach, events: events, faults: faults, slots: make(chan struct{}, maxWaits)}
+func Handler(config Config) http.Handler {
+	h := &handler{Config: config, slots: make(chan struct{}, maxWaits)}
 	mux := http.NewServeMux()
+	mux.HandleFunc("GET "+IdlePath, h.serve(waitUntilIdle))
 	mux.HandleFunc("GET /api/wait/group", h.serve(waitForGroup))
 	mux.HandleFunc("GET /api/wait/records", h.serve(waitForRecords))
 	mux.HandleFunc("GET /api/wait/transaction", h.serve(waitForTransaction))
@@ -90,9 +102,10 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 		held := int64(0)
 		defer func() { h.held.Add(-held) }()
 		c := &Cluster{
-			Faults: h.faults,
+			Faults: h.Faults,
 			Reads:  &h.reads,
-			Events: func(context.Context) []event.Event { return h.events.Kept() },
+			Tests:  h.Tests,
+			Events: h.allEvents,
 			Note:   func(text string) { notes.Add(w.Header(), text) },
 			reserve: func(bytes int64) error {
 				more := bytes - held
@@ -125,10 +138,17 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 	}
 }
 
+func (h *handler) allEvents(ctx context.Context) []event.Event {
+	if h.CatchUp != nil {
+		h.CatchUp(ctx)
+	}
+	return h.Events.Kept()
+}
+
 // noteRuleSets gives a note for each subject whose rule set the schema registry has dropped since the last call.
 func (h *handler) noteRuleSets(c *Cluster) {
 	seen := h.noted.Load()
-	dropped := h.events.Aside(event.RuleSetDropped, seen)
+	dropped := h.Events.Aside(event.RuleSetDropped, seen)
 	if len(dropped) == 0 || !h.noted.CompareAndSwap(seen, dropped[len(dropped)-1].N) {
 		return // another request gives the notes
 	}
@@ -207,6 +227,9 @@ var (
 
 func (h *handler) wait(r *http.Request, c *Cluster, wait func(context.Context, *Cluster, *http.Request) (any, error)) (any, error) {
 	timeout := DefaultTimeout
+	if r.URL.Path == IdlePath {
+		timeout = IdleTimeout
+	}
 	if text := r.FormValue("timeout"); text != "" {
 		var err error
 		if timeout, err = time.ParseDuration(text); err != nil || timeout <= 0 || timeout > longestWait {
@@ -219,7 +242,7 @@ func (h *handler) wait(r *http.Request, c *Cluster, wait func(context.Context, *
 	default:
 		return nil, errTooManyWaits
 	}
-	client, err := kgo.NewClient(slices.Concat(logread.ClientOptions(), h.reach, []kgo.Opt{kgo.ClientID(ClientID)})...)
+	client, err := kgo.NewClient(slices.Concat(logread.ClientOptions(), h.Reach, []kgo.Opt{kgo.ClientID(ClientID)})...)
 	if err != nil {
 		return nil, err
 	}
@@ -228,6 +251,10 @@ func (h *handler) wait(r *http.Request, c *Cluster, wait func(context.Context, *
 	defer cancel()
 	c.Client = client
 	return wait(ctx, c, r)
+}
+
+func waitUntilIdle(ctx context.Context, c *Cluster, _ *http.Request) (any, error) {
+	return nil, c.Idle(ctx)
 }
 
 func waitForGroup(ctx context.Context, c *Cluster, r *http.Request) (any, error) {
@@ -266,11 +293,7 @@ func waitForRecords(ctx context.Context, c *Cluster, r *http.Request) (any, erro
 }
 
 func noteUnread(ctx context.Context, c *Cluster, r *http.Request) (any, error) {
-	topic := r.FormValue("topic")
-	if topic == "" {
-		return nil, badRequestf("topic is missing: add ?topic=receipts")
-	}
-	c.NoteUnread(ctx, topic)
+	c.NoteUnread(ctx, r.FormValue("topic"))
 	return nil, nil
 }
 

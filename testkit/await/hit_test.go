@@ -98,7 +98,7 @@ func TestAWaitForAHitByHTTP(t *testing.T) {
 		expect := func(query string, status int, text string) {
 			t.Helper()
 			response := httptest.NewRecorder()
-			await.Handler(nil, nil, &rules).ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/api/wait/hit?"+query, nil))
+			await.Handler(await.Config{Faults: &rules}).ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/api/wait/hit?"+query, nil))
 			if response.Code != status || !strings.Contains(response.Body.String(), text) {
 				t.Errorf("%s: %d %s, want %d %s", query, response.Code, response.Body, status, text)
 			}

@@ -15,7 +15,9 @@ import (
 
 // NoteUnread calls Note if a topic has got committed records since Records last read it to its end, or since Group last
 // waited for it, according to c.Reads, or if it cannot check that. It ignores a topic that was deleted since.
+// It also calls Note for a late write after Idle, for which topic may be "".
 func (c *Cluster) NoteUnread(ctx context.Context, topic string) {
+	c.noteLateWrite(ctx)
 	c.noteLateInput(ctx, topic)
 	state := c.Reads.of(topic)
 	if state.read.at == nil {

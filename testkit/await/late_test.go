@@ -14,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/testkit/await"
 )
 
+// The command oncelog wait does not know the rules, so it cannot wait for their effects.
 func TestAReadNotesAHeldProduceRequest(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -35,10 +36,9 @@ func TestAReadNotesAHeldProduceRequest(t *testing.T) {
 				}
 			})
 			time.Sleep(2 * time.Second) // virtual
-			notes.expect(0, c.note, s.read("orders", 0, c.offsets))
 			notes.expect(0, c.note, s.readWith(s.throughProxy(notes, kgo.ClientID(await.ClientID)), "orders", 0, c.offsets))
 			time.Sleep(5 * time.Second) // until the rule has let the request go
-			notes.expect(0, "", s.read("orders", 0, "0"))
+			notes.expect(0, "", s.readWith(s.throughProxy(notes, kgo.ClientID(await.ClientID)), "orders", 0, "0"))
 		})
 	}
 }

@@ -42,6 +42,7 @@ const (
 func (c *Cluster) Members(ctx context.Context, group string, members int) error {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
+	c.endHit()
 	j := &joining{Cluster: c, group: group, want: members}
 	if err := c.until(ctx, j.done, j.missing); err != nil {
 		return c.withGroupAccount(ctx, err, nil, account.Scope{Group: group})
@@ -165,9 +166,8 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 		return nil, nil
 	}
 	request := kmsg.NewPtrDescribeGroupsRequest()
-	request.Groups = []string{j.group}
 	fetching.Ask(&request.UnknownTags)
-	response, err := request.RequestWith(ctx, j.Client.Broker(int(j.now.Coordinator)))
+	report, ok, err := j.reportOn(ctx, j.group, j.now, request)
 	if err != nil && ctx.Err() != nil {
 		return nil, err
 	}
@@ -175,7 +175,6 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 	if err != nil { // the next description finds another coordinator
 		return []doubt{{fmt.Sprintf(unchecked, j.group, progress.Plain(err)), -1}}, nil
 	}
-	report, ok := fetching.Response[fetching.Report](&response.UnknownTags)
 	switch {
 	case !ok:
 		return []doubt{{fmt.Sprintf(unchecked, j.group, "this broker does not report fetches"), 0}}, nil
@@ -198,6 +197,18 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 		doubts = append(doubts[:maxNamed], doubt{more, d.timeout})
 	}
 	return doubts, nil
+}
+
+// reportOn sends a request with oncelog's tagged field to the coordinator of a group. ok is false if the response has no report.
+func (c *Cluster) reportOn(
+	ctx context.Context, name string, group progress.Group, request *kmsg.DescribeGroupsRequest,
+) (report fetching.Report, ok bool, err error) {
+	request.Groups = []string{name}
+	response, err := request.RequestWith(ctx, c.Client.Broker(int(group.Coordinator)))
+	if err == nil {
+		report, ok = fetching.Response[fetching.Report](&response.UnknownTags)
+	}
+	return report, ok, err
 }
 
 func (j *joining) laggingText(m fetching.Lagging) string {

@@ -192,7 +192,7 @@ func TestAMemberThatDoesNotFetchIsNamed(t *testing.T) {
 }
 
 func (s stage) handler() http.Handler {
-	return await.Handler([]kgo.Opt{kgo.SeedBrokers(s.server.Address()), kgo.Dialer(s.server.Dial)}, s.server.Events(), nil)
+	return await.Handler(await.Config{Reach: []kgo.Opt{kgo.SeedBrokers(s.server.Address()), kgo.Dialer(s.server.Dial)}, Events: s.server.Events()})
 }
 
 func (s stage) get(ctx context.Context, target string) *httptest.ResponseRecorder {

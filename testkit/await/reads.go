@@ -16,7 +16,7 @@ type Reads struct {
 	mu     sync.Mutex // guards the fields below
 	states map[string]topicState
 	topics []string // the keys of states, least recently used first
-	waits  int      // the number of calls of rememberWait
+	waits  int      // the number of calls of rememberWait and countWait
 }
 
 // A position has an offset for each partition of a topic.
@@ -94,6 +94,16 @@ func (s *Reads) rememberWait(in input, succeeded bool) {
 		}
 		s.waits++
 	})
+}
+
+// countWait records a wait that has no topic. It does nothing on a nil Reads.
+func (s *Reads) countWait() {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waits++
 }
 
 // hasWaitedSince reports whether a wait for a group has followed the read of t.

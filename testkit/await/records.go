@@ -28,16 +28,20 @@ import (
 // With a count of 0, a missing topic is an error. Records then waits up to 2 s for the transactions
 // that were open at the call, and until the timeout if committed records lie behind one of them.
 //
-// Records calls Note if it has stopped at a transaction, and if a rule holds a Produce request for
-// the topic.
+// While c.Faults has a rule, Records first waits for the connected groups and for a quiet period; see settle.
+//
+// Records calls Note if it has stopped at a transaction, if a rule holds a Produce request for
+// the topic, and if a group is behind.
 func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	r := c.newRecords(topic, max(count, 0))
-	err := c.until(ctx, r.done, r.missing)
+	c.noteLateWrite(ctx)
+	hasRule := len(c.rules()) > 0
+	err := r.wait(ctx, hasRule && c.Tests.hasHistory())
 	slices.SortStableFunc(r.found, func(a, b *kgo.Record) int { return cmp.Compare(a.Partition, b.Partition) })
 	if err != nil {
-		return r.found, c.withDownBrokers(ctx, err)
+		return r.found, err
 	}
 	if !r.known {
 		return nil, noTopicError{&MissingError{endSentence(c.noSuchTopic(ctx, topic)) + " " + noTopicAdvice}}
@@ -52,7 +56,30 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 	if len(r.tails) > 0 && (count == 0 || r.mayHide()) {
 		c.notef("the read has left out records of %s: %s", topic, r.text())
 	}
+	if !hasRule && c.Tests.hasHistory() {
+		c.noteBehind(ctx)
+	}
 	return r.found, nil
+}
+
+// wait reads until there are enough records. If settles is set, it then waits for the effects of the faults, and reads the rest.
+func (r *records) wait(ctx context.Context, settles bool) error {
+	read := func() error {
+		r.enough = false
+		if err := r.until(ctx, r.done, r.missing); err != nil {
+			return r.withDownBrokers(ctx, err)
+		}
+		return nil
+	}
+	if !settles || r.count > 0 {
+		if err := read(); err != nil || !settles {
+			return err
+		}
+	}
+	if err := r.settle(ctx); err != nil {
+		return err
+	}
+	return read()
 }
 
 const noTopicAdvice = "If it must stay empty, create it with --topic (in Go, with Options.Topics), or with a fixture after a reset. " +

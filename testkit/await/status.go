@@ -17,16 +17,18 @@ func (c *Cluster) examiner(ctx context.Context) *diagnosis.Examiner {
 }
 
 // history returns the history of the brokers' events, which is empty without them.
-func (c *Cluster) history(ctx context.Context) *history.History {
-	var events []event.Event
-	if c.Events != nil {
-		ctx, release := withDefaultTimeout(ctx)
-		defer release()
-		ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // many causes need no events
-		defer cancel()
-		events = c.Events(ctx)
+func (c *Cluster) history(ctx context.Context) *history.History { return history.New(c.events(ctx)) }
+
+// events returns the brokers' events, or nil if it does not get them within half of the time that ctx has left.
+func (c *Cluster) events(ctx context.Context) []event.Event {
+	if c.Events == nil {
+		return nil
 	}
-	return history.New(events)
+	ctx, release := withDefaultTimeout(ctx)
+	defer release()
+	ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2) // many causes need no events
+	defer cancel()
+	return c.Events(ctx)
 }
 
 // noSuchTopic returns a message that the topic does not exist, which suggests a similar name if the cluster has one.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/shard"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
@@ -24,11 +26,13 @@ const stateTopic = "__transaction_state"
 //
 // The newest transaction is the last one that the broker knows at the call, or else the first one that begins. A broker learns of
 // a transaction with its first record, so the caller must flush the producer first. If a fault has hit its EndTxn
-// request, Transaction also waits for a successful response, as Group does.
+// request, Transaction also waits for a successful response, as Group does. A transaction that has ended before the last
+// clear does not count.
 func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, err error) {
 	e := &ending{Cluster: c, admin: kadm.NewClient(c.Client), id: id, called: -1}
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
+	c.endHit()
 	if err := c.until(ctx, e.done, e.missing); err != nil {
 		return false, c.withDownBrokers(ctx, err)
 	}
@@ -41,11 +45,26 @@ func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, e
 	return e.outcome == txn.CompleteCommit, nil
 }
 
+// hasClearedSince reports whether the events have a clear, and no transaction of the id has ended since.
+func (c *Cluster) hasClearedSince(ctx context.Context, id string) bool {
+	events := c.events(ctx)
+	for i := range slices.Backward(events) {
+		e := &events[i]
+		state, _ := txn.ParseState(e.State)
+		if e.Kind == event.Broker && (e.State == "clear" || e.State == "reset") || e.Kind == event.Transaction && e.TransactionalID == id && isComplete(state) {
+			return e.State == "clear"
+		}
+	}
+	return false
+}
+
 // An ending is a wait for the end of a transaction.
 type ending struct {
 	*Cluster
 	admin *kadm.Client
 	id    string
+
+	isCleared bool // the transactions that have ended before the call do not count
 
 	now, first kadm.DescribedTransaction
 	outcome    txn.State // CompleteCommit or CompleteAbort once it is known
@@ -62,6 +81,7 @@ func (e *ending) done(ctx context.Context) (bool, error) {
 			return false, err
 		}
 		e.called = max(e.called, 0)
+		e.isCleared = e.unreadable == nil && e.hasClearedSince(ctx, e.id) // afterwards, so that no transaction falls between the two
 	}
 	described, err := e.admin.DescribeTransactions(ctx, e.id)
 	if err != nil {
@@ -77,7 +97,8 @@ func (e *ending) done(ctx context.Context) (bool, error) {
 	}
 	state, _ := txn.ParseState(now.State)
 	same := now.ProducerID == e.first.ProducerID && now.StartTimestamp == e.first.StartTimestamp
-	if same && isComplete(state) {
+	first, _ := txn.ParseState(e.first.State)
+	if isOld := e.isCleared && isComplete(first); same && isComplete(state) && !isOld {
 		e.outcome = state
 		return true, nil
 	}
@@ -210,7 +231,7 @@ func (e *ending) follow(r record.Record) error {
 	if err != nil {
 		return fmt.Errorf("record at offset %d: %w", r.Offset, err)
 	}
-	if id == e.id && t != nil && t.State != txn.Empty && t.State != txn.Dead {
+	if isOld := e.isCleared && r.Offset < e.called; !isOld && id == e.id && t != nil && t.State != txn.Empty && t.State != txn.Dead {
 		e.outcome = t.State
 	}
 	return nil
@@ -222,6 +243,10 @@ func (e *ending) missing(context.Context) string {
 		return fmt.Sprintf("transaction %s is open: its producer has neither committed nor aborted it", e.id)
 	case "PrepareCommit", "PrepareAbort":
 		return fmt.Sprintf("transaction %s is decided (state %s), but some of its partitions have no marker yet", e.id, e.now.State)
+	case "CompleteCommit", "CompleteAbort":
+		if e.isCleared {
+			return fmt.Sprintf("the last transaction of %s has ended before the last clear, and no other has begun", e.id)
+		}
 	case "Empty":
 		return fmt.Sprintf("the producer of %s has started, but has begun no transaction", e.id)
 	}

@@ -124,7 +124,7 @@ func TestWhatATestHasUsedComesFirstAndIdleOthersShareALine(t *testing.T) {
 		s.consume("retrier", "r", kgo.ConsumeTopics("retry"))
 		s.consume("burier", "b", kgo.ConsumeTopics("dead"))
 		config := console.Config{Client: s.optionsFor("page"), Events: s.ring}
-		config.Wait = await.Handler(config.Client, s.ring, nil)
+		config.Wait = await.Handler(await.Config{Reach: config.Client, Events: s.ring})
 		explain.Attach(&config)
 		get := func(h http.Handler, target string) string {
 			w := httptest.NewRecorder()

@@ -56,6 +56,7 @@ function hook(usage: string, fields: Record<string, Check> = {}): Signature {
 
 const signatures = {
   problems: { usage: 'problems({ since })', parameters: [options({ since: isAny })] },
+  waitUntilIdle: hook('waitUntilIdle({ timeout }), which takes no names', { timeout: isAny }),
   waitFor: {
     usage: 'waitFor(group, { topic, members, timeout }), with one topic',
     parameters: [isName, options({ topic: isName, members: isAny, timeout: isAny })]

@@ -50,6 +50,13 @@ export interface Broker {
    */
   send(topic: string, ...records: (string | Uint8Array | NewRecord)[]): Promise<void>
   /**
+   * Waits until the service has done all its work, by default for at most 60 s. That is when a group has committed each record of
+   * `send`, no group has records left, no transaction or faulted request is open, and nothing has happened for 1.5 s. The wait fails
+   * early if a group has skipped a record. The flags `--set oncelog.idle.quiet.ms=6000` and `--set oncelog.idle.ignore=NAME` set the
+   * quiet period, and the groups and topics that are not part of the work.
+   */
+  waitUntilIdle(patience?: Patience): Promise<void>
+  /**
    * Waits until a consumer group has read all records that are in `topic` now, or has that many `members`.
    * The wait for members also waits until they fetch their partitions, so that they receive the next record. If a member has not
    * fetched after 5 to 12 s, the promise resolves, and a process warning names the member.
@@ -62,7 +69,8 @@ export interface Broker {
   /**
    * Returns the records of a topic that a `read_committed` consumer gets. With a count, it first waits until there are that many, and
    * returns all that are there. Without one, it fails if the topic does not exist. An open transaction delays the call by up to 2 s,
-   * or until the timeout if committed records lie behind it.
+   * or until the timeout if committed records lie behind it. While the test has a fault, the call also waits for the connected
+   * groups and for the quiet period of `waitUntilIdle`.
    */
   records(topic: string, count?: number, patience?: Patience): Promise<StoredRecord[]>
   /**
@@ -172,13 +180,17 @@ export async function start(...flags: string[]): Promise<Broker> {
   })
 }
 
-type Requests = Pick<Broker, 'send' | 'waitFor' | 'waitForTransaction' | 'waitForHit' | 'records' | 'clock' | 'clear' | 'reset'>
+type Requests = Pick<Broker, 'send' | 'waitUntilIdle' | 'waitFor' | 'waitForTransaction' | 'waitForHit' | 'records' | 'clock' | 'clear' | 'reset'>
 
 /** Returns the methods of a broker that each send one request to its page. */
 function requestsTo(console: string, reads: Reads, problems: Problems): Requests {
   return {
     async send(topic, ...records) {
       await ask(console, 'POST', '/api/send', {}, records.map(record => lineOf(topic, record)).join('\n'))
+    },
+    async waitUntilIdle({ timeout = 60_000 } = {}) {
+      if (console !== '') reads.add('')
+      await ask(console, 'GET', '/api/wait/idle', within(timeout))
     },
     async waitFor(group, { topic, members, timeout }) {
       if (console !== '' && topic !== undefined) reads.add(topic)

@@ -8,7 +8,7 @@ export class Reads {
 
   constructor(private readonly console: string) {}
 
-  /** Checks a topic when the current test ends. */
+  /** Checks a topic when the current test ends. '' stands for a wait until idle. */
   add(topic: string): void {
     if (this.topics.has(topic)) return
     this.topics.add(topic)
@@ -20,7 +20,8 @@ export class Reads {
     for (const topic of topics.filter(name => this.topics.delete(name))) {
       const timeout = cleanUpTimeout(this.console)
       await ask(this.console, 'GET', '/api/wait/unread', { topic, timeout: '2s' }, undefined, timeout).catch((error: unknown) => {
-        process.emitWarning(`could not check whether ${topic} has grown since it was read: ${String(error)}`, 'OncelogWarning')
+        const subject = topic === '' ? 'for late records' : `whether ${topic} has grown since it was read`
+        process.emitWarning(`could not check ${subject}: ${String(error)}`, 'OncelogWarning')
       })
     }
   }

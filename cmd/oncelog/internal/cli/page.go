@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -56,6 +57,23 @@ func (p Page) Get(ctx context.Context, path string, into any) error {
 		return fmt.Errorf("the response from %s: %w", p.Address, err)
 	}
 	return nil
+}
+
+// Call sends a request whose response must have the status 204, and returns the header of any response.
+func (p Page) Call(ctx context.Context, method, path string) (http.Header, error) {
+	response, err := p.Do(ctx, method, path, nil)
+	if unreached := new(url.Error); errors.As(err, &unreached) && !errors.Is(err, context.Canceled) {
+		return nil, Failed(ExitUnreachable, "the console at %s did not respond: %w", p.Address, withoutAddress(err))
+	} else if err != nil {
+		return nil, err
+	}
+	if err := responseError(response); err != nil {
+		return response.Header, err
+	}
+	if response.StatusCode != http.StatusNoContent {
+		err = Failed(ExitFailed, "the program at %s is not a broker's console; it returned %s", p.Address, response.Status)
+	}
+	return response.Header, errors.Join(err, response.Body.Close())
 }
 
 // HasDemos reports whether a console page with the demos API responds at the address.

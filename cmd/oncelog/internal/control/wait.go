@@ -21,14 +21,14 @@ import (
 func WaitCommand(a *cli.App) *cobra.Command {
 	cmd := a.ClientFlagsOn(&cobra.Command{
 		Use:   "wait",
-		Short: "Wait until a group has read a topic, or records are there",
+		Short: "Wait until your service is idle, or records are there",
 		Long: `Wait until something is true, instead of sleeping in a test. The command ends as soon as it
 is true. After --timeout it fails, and says what is missing and why.`,
-		Example: "  oncelog wait group billing --topic orders\n  oncelog wait group billing --members 2\n" +
+		Example: "  oncelog wait idle\n  oncelog wait group billing --topic orders\n  oncelog wait group billing --members 2\n" +
 			"  oncelog wait records receipts --count 3\n  oncelog wait transaction pay-1",
 	})
 	cmd.PersistentFlags().Lookup("timeout").Usage = "fail if it is not true after this time"
-	cmd.AddCommand(waitGroup(a), waitRecords(a), waitTransaction(a))
+	cmd.AddCommand(waitIdle(a), waitGroup(a), waitRecords(a), waitTransaction(a))
 	return cmd
 }
 
@@ -133,13 +133,16 @@ or the command reports the previous transaction.`,
 	}
 }
 
+// waitOptions returns the options of a wait's client. It sends no records, and would reject a short delivery timeout.
+func waitOptions() []kgo.Opt {
+	return append(logread.ClientOptions(), kgo.RecordDeliveryTimeout(0), kgo.ClientID(await.ClientID))
+}
+
 // runWait connects to the cluster and calls wait, bounded by --timeout in total. A condition that is still not met then
 // becomes an cli.ExitFailed error.
 func runWait(ctx context.Context, a *cli.App, wait func(context.Context, *await.Cluster) error) error {
 	within, cancel := context.WithTimeout(ctx, a.Client.Timeout)
 	defer cancel()
-	// This client sends no records, and would reject a short delivery timeout.
-	options := append(logread.ClientOptions(), kgo.RecordDeliveryTimeout(0), kgo.ClientID(await.ClientID))
 	err := a.Connected(within, func(ctx context.Context, client *kgo.Client) error {
 		var events cli.EventFlags // from the consoles that the brokers report
 		note := func(text string) { fmt.Fprintln(a.Err, "note: "+text) }
@@ -151,7 +154,7 @@ func runWait(ctx context.Context, a *cli.App, wait func(context.Context, *await.
 			}
 			return collected.Events
 		}})
-	}, options...)
+	}, waitOptions()...)
 	if _, ok := errors.AsType[*await.MissingError](err); ok {
 		return cli.Failed(cli.ExitFailed, "%w", err)
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/internal/ownclient"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/search"
 )
@@ -50,6 +51,7 @@ type Cluster struct {
 	getSchemas func(ctx context.Context, path string, into any) error // queries the registry for the page; nil without one
 
 	rules    fault.Set
+	steps    await.Journal
 	proxy    *proxy.Proxy        // nil without fault injection
 	control  *control            // nil until Publish
 	registry http.Handler        // the schema registry; nil if there is none

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
@@ -34,7 +35,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Brokers = c.consoleNodes
-	config.Wait = await.Handler(config.Client, config.Events, &c.rules)
+	config.Wait = c.waitHandler()
 	explain.Attach(&config)
 	if c.IsStrict() {
 		explain.AttachStrict(&config)
@@ -70,6 +71,18 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 		config.Clock = clockHandler(c.Brokers.MoveClock)
 	}
 	return console.New(config)
+}
+
+// waitHandler returns the handler for the paths below /api/wait.
+func (c *Cluster) waitHandler() http.Handler {
+	settings, err := broker.IdleSettingsOf(c.Nodes[0].Properties)
+	if err != nil { // the broker does not start either
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		})
+	}
+	tests := await.Tests{IdleSettings: settings, Journal: &c.steps, Events: c.Events, Brokers: len(c.Nodes)}
+	return await.Handler(await.Config{Reach: c.clientOptions(), Faults: &c.rules, Tests: tests, CatchUp: c.catchUp})
 }
 
 // consoleNodes returns the brokers as the console shows them.

@@ -76,6 +76,9 @@ func (c *Cluster) StartFrom(ctx context.Context, p *fixture.Prepared) (loaded bo
 	} else { // the ports of processes are new, so there are no other clients yet
 		err = start(ctx, "oncelog")
 	}
+	if loaded && err == nil {
+		c.steps.Loaded(c.Events, p.TopicsWithRecords())
+	}
 	return loaded, err
 }
 
@@ -84,6 +87,7 @@ type Start struct {
 	Text      []byte // only for brokers in other processes
 	KeepTimes bool
 
+	inputs  []string                                    // the topics with records
 	replace func(context.Context, *broker.Broker) error // resets the cluster of a broker in this process, and loads the fixture
 }
 
@@ -181,7 +185,11 @@ func (c *Cluster) reset(r *http.Request) error {
 	if err := c.rules.End(ctx); err != nil {
 		return err
 	}
-	return c.Brokers.ResetTo(ctx, *start)
+	if err := c.Brokers.ResetTo(ctx, *start); err != nil {
+		return err
+	}
+	c.steps.Loaded(c.Events, start.inputs)
+	return nil
 }
 
 // startOf reads the fixture that a reset request names or has as its body. It returns nil if there is none; an empty
@@ -234,7 +242,7 @@ func (c *Cluster) readStart(from io.Reader, keepTimes bool) (*Start, error) {
 	if err != nil {
 		return nil, err
 	}
-	start := &Start{Text: text.Bytes(), KeepTimes: keepTimes}
+	start := &Start{Text: text.Bytes(), KeepTimes: keepTimes, inputs: ready.TopicsWithRecords()}
 	if here {
 		start.replace = func(ctx context.Context, b *broker.Broker) error { return ready.Replace(ctx, b, c.clientOptions()...) }
 	}

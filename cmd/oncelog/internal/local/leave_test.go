@@ -192,7 +192,7 @@ func (s *site) openCluster() http.Handler {
 	})
 	mux := http.NewServeMux()
 	mux.Handle("/api/", page)
-	mux.Handle("/api/wait/hit", await.Handler(nil, nil, rules)) // the cluster does not have this proxy's rules
+	mux.Handle("/api/wait/hit", await.Handler(await.Config{Faults: rules})) // the cluster does not have this proxy's rules
 	mux.Handle("/", proxy.BeforeRegistry(rules, c.Registry()))
 	return mux
 }

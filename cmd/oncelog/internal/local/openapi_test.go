@@ -54,10 +54,11 @@ var operations = []operation{
 	{"POST /api/send", "Appends records in the form of a fixture, and waits for their acknowledgment. " +
 		"Fault rules for requests do not apply to these writes.",
 		"", text, nil, "/api/send", `{"topic": "payments", "value": "one"}`},
+	{"GET /api/wait/idle", "Waits until the service under test has done all its work.", "timeout", nil, nil, "", ""},
 	{"GET /api/wait/records", "Waits until a topic has a number of committed records, and returns all that are there.",
 		"topic* count timeout", nil, []fixture.Record{}, "/api/wait/records?topic=orders&count=1", ""},
 	{"GET /api/wait/unread", "Gives a note if a topic has got committed records since it was last read to its end, or waited for.",
-		"topic* timeout", nil, nil, "/api/wait/unread?topic=orders", ""},
+		"topic timeout", nil, nil, "/api/wait/unread?topic=orders", ""},
 	{"GET /api/wait/group", "Waits until a group has read topics, or has a number of members.",
 		"group* topic members timeout", nil, nil, "/api/wait/group?group=billing&members=0", ""},
 	{"GET /api/wait/hit", "Waits until the active fault rule with this text has hit.", "rule* timeout", nil, nil, "", ""},

@@ -48,5 +48,7 @@ func (c *Cluster) sendAlone(running iomutex.Mutex, w http.ResponseWriter, r *htt
 	defer running.Unlock()
 	limitReading(w)
 	report := fixture.PlainReport{Events: c.Events.Sink(-1), HasRegistry: c.registry != nil}
-	return fixture.Send(ctx, r.Body, rules, report, c.clientOptions()...)
+	topics, err := fixture.Send(ctx, r.Body, rules, report, c.clientOptions()...)
+	c.steps.Sent(c.Events, topics)
+	return err
 }

@@ -87,7 +87,7 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	defer func() { err = errors.Join(err, forget()) }()
 	options = append(options, kgo.ClientID(console.ClientID)) // so that its requests are neither drawn nor listed as problems
 	config := console.Config{
-		Client: options, Command: commandName(os.Args[0]), Wait: await.Handler(options, nil, nil), Token: token,
+		Client: options, Command: commandName(os.Args[0]), Wait: await.Handler(await.Config{Reach: options}), Token: token,
 	}
 	explain.Attach(&config)
 	config.Fixture = changes.FixtureHandler(options)

@@ -90,6 +90,17 @@ class Broker:
         """End this broker's faults now, so that a killed broker runs again. Fail if one has not happened."""
         _faults.check([rule for rule in _faults.active() if rule.console == self.console], early=True)
 
+    def wait_until_idle(self, *, timeout: float = 60) -> None:
+        """Wait until the service has done all its work.
+
+        That is when a group has committed each record of ``send``, no group has records left, no transaction or faulted
+        request is open, and nothing has happened for 1.5 s. The wait fails early if a group has skipped a record.
+        The broker's flags ``--set oncelog.idle.quiet.ms=6000`` and ``--set oncelog.idle.ignore=NAME`` set the quiet
+        period, and the groups and topics that are not part of the work.
+        """
+        ask(self.console, "GET", "/api/wait/idle", timeout=timeout)
+        _reads.add(self.console, "")
+
     def wait_for(
         self, group: str, *, topic: str | None = None, members: int | None = None, timeout: float = 30
     ) -> None:
@@ -126,7 +137,8 @@ class Broker:
 
         With a count, first wait until there are that many, and return all that are there. Without one, raise a
         RuntimeError if the topic does not exist. An open transaction delays the call by up to 2 s, or until the timeout
-        if committed records lie behind it.
+        if committed records lie behind it. While the test has a fault, the call also waits for the connected groups and
+        for the quiet period of ``wait_until_idle``.
         """
         response = ask(self.console, "GET", "/api/wait/records", timeout=timeout, topic=topic, count=count)
         _reads.add(self.console, topic)

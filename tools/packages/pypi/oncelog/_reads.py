@@ -8,7 +8,7 @@ _topics: dict[str, set[str]] = {}  # by the address of the broker's page
 
 
 def add(console: str, topic: str) -> None:
-    """Record that the test has read a topic, or has waited for it."""
+    """Record that the test has read a topic, or has waited for it. "" stands for a wait until idle."""
     _topics.setdefault(console, set()).add(topic)
 
 
@@ -19,4 +19,5 @@ def end(console: str | None = None) -> None:
             try:
                 ask(page, "GET", "/api/wait/unread", timeout=2, socket_timeout=_cleanup_timeout(page), topic=topic)
             except (RuntimeError, OSError, HTTPException) as error:
-                _warn(f"could not check whether {topic} has grown since it was read: {error}", may_fail=False)
+                subject = f"whether {topic} has grown since it was read" if topic else "for late records"
+                _warn(f"could not check {subject}: {error}", may_fail=False)

@@ -89,6 +89,7 @@ def _parameter(name: str, value: object) -> object:
 
 
 _WAITS = {
+    "/api/wait/idle": "wait_until_idle",
     "/api/wait/group": "wait_for",
     "/api/wait/transaction": "wait_for_transaction",
     "/api/wait/hit": "wait_for_hit",

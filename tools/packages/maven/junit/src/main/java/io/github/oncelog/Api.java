@@ -35,7 +35,7 @@ final class Api {
 
     /** Waits for the condition that a path and a query of names and values describe, and returns the response. */
     JsonElement await(Duration timeout, String path, String... query) throws IOException, InterruptedException {
-        String target = target(path, query) + "&timeout=" + timeout.toMillis() + "ms";
+        String target = target(path, query) + (query.length == 0 ? "?" : "&") + "timeout=" + timeout.toMillis() + "ms";
         String body = body(send(request(target).timeout(TIMEOUT.plus(timeout.abs())).GET())); // the broker ends the wait first
         return body.isEmpty() ? JsonNull.INSTANCE : JsonParser.parseString(body);
     }

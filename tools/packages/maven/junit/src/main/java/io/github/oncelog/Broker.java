@@ -29,6 +29,7 @@ import java.util.stream.Stream;
  */
 public final class Broker {
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(60);
     private static final int LOG_LINES = 13;
     private static final Map<List<String>, Broker> RUNNING = new HashMap<>();
     private static final Map<BrokerProcess, Broker> EMBEDDED = new ConcurrentHashMap<>();
@@ -147,6 +148,22 @@ public final class Broker {
         api().post("/api/send", HttpRequest.BodyPublishers.ofString(lines));
     }
 
+    /**
+     * Waits until the service has done all its work, for at most 60 s. That is when a group has committed each record of {@code send},
+     * no group has records left, no transaction or faulted request is open, and nothing has happened for 1.5 s. The wait fails early
+     * if a group has skipped a record. The broker's settings {@code oncelog.idle.quiet.ms} and {@code oncelog.idle.ignore} set the
+     * quiet period, and the groups and topics that are not part of the work.
+     */
+    public void waitUntilIdle() throws IOException, InterruptedException {
+        waitUntilIdle(IDLE_TIMEOUT);
+    }
+
+    /** Like {@link #waitUntilIdle()}, with a timeout. */
+    public void waitUntilIdle(Duration timeout) throws IOException, InterruptedException {
+        api().await(timeout, "/api/wait/idle");
+        checkAtEnd("");
+    }
+
     /** Waits until a consumer group has read all records that are in a topic now. */
     public void waitFor(String group, String topic) throws IOException, InterruptedException {
         waitFor(group, topic, DEFAULT_TIMEOUT);
@@ -198,7 +215,8 @@ public final class Broker {
     /**
      * Returns the records of a topic that a {@code read_committed} consumer gets, as text. For other data, use
      * {@link #binaryRecords(String)}. An open transaction delays the call by up to 2 s, or until the timeout if committed records
-     * lie behind it.
+     * lie behind it. While the test has a fault, the call also waits for the connected groups and for the quiet period of
+     * {@link #waitUntilIdle()}.
      *
      * @throws IOException if the topic does not exist
      */
@@ -208,7 +226,7 @@ public final class Broker {
 
     /**
      * Waits until a topic has the given number of committed records, and returns all that are there.
-     * To find duplicates, wait for the group and use {@link #records(String)}.
+     * To find duplicates, wait until idle and use {@link #records(String)}.
      */
     public List<StoredRecord> records(String topic, int count) throws IOException, InterruptedException {
         return records(topic, count, DEFAULT_TIMEOUT);

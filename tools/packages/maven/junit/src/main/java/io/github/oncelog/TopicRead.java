@@ -5,7 +5,7 @@ import java.io.IOException;
 /** A topic that a test has read or waited for. It is checked for later records when its scope ends, or before its broker stops. */
 final class TopicRead {
     private final Api api;
-    private final String topic;
+    private final String topic; // empty for a wait until idle
     private boolean ended;
 
     TopicRead(Api api, String topic) {
@@ -33,7 +33,8 @@ final class TopicRead {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            System.err.println("oncelog: note: could not check whether " + topic + " has grown since it was read: " + e);
+            String subject = topic.isEmpty() ? "for late records" : "whether " + topic + " has grown since it was read";
+            System.err.println("oncelog: note: could not check " + subject + ": " + e);
         }
     }
 }

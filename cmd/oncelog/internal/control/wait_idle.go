@@ -1,0 +1,82 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/internal/notes"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/await"
+)
+
+// responseTime is how long after its timeout the console may take to respond to a wait.
+const responseTime = 10 * time.Second
+
+func waitIdle(a *cli.App) *cobra.Command {
+	var consoles cli.EventFlags
+	cmd := &cobra.Command{
+		Use: "idle", Short: "Wait until your service has done all its work",
+		Long: `Wait until a group has joined, all groups have committed their records, no transaction or faulted
+request is open, and nothing has happened for 1.5 s. The default of --timeout is 60 s here. The
+command fails early if a group has skipped a record.
+
+The broker's settings oncelog.idle.quiet.ms and oncelog.idle.ignore set the quiet period, and the
+groups and topics that are not part of the work. The command needs a broker of oncelog dev.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			timeout := await.IdleTimeout
+			if cmd.Flags().Changed("timeout") {
+				timeout = a.Client.Timeout
+			}
+			page, err := findConsole(cmd.Context(), a, &consoles)
+			if err != nil {
+				return err
+			}
+			return requestIdle(cmd.Context(), a, page, timeout)
+		},
+	}
+	consoles.On(cmd)
+	return cmd
+}
+
+// findConsole returns the first console that the flags name, or else that of the cluster.
+func findConsole(ctx context.Context, a *cli.App, consoles *cli.EventFlags) (page cli.Page, err error) {
+	if page.Token, err = consoles.Token(); err != nil {
+		return page, err
+	}
+	found, missing := consoles.Consoles, []string(nil)
+	if len(found) == 0 {
+		err = a.Connected(ctx, func(ctx context.Context, client *kgo.Client) (err error) {
+			found, missing, err = consoles.Addresses(ctx, client)
+			return err
+		}, waitOptions()...)
+	}
+	if err != nil {
+		return page, err
+	}
+	if len(found) == 0 {
+		return page, cli.Failed(cli.ExitFailed, "%s. This wait needs the console of oncelog dev: pass its address with --console. "+
+			"With other brokers, use oncelog wait group", strings.Join(missing, "; "))
+	}
+	page.Address = found[0]
+	return page, nil
+}
+
+// requestIdle lets a console wait, because only that knows the steps of the test.
+func requestIdle(ctx context.Context, a *cli.App, page cli.Page, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout+responseTime)
+	defer cancel()
+	header, err := page.Call(ctx, http.MethodGet, await.IdlePath+"?timeout="+url.QueryEscape(timeout.String()))
+	for _, note := range header.Values(notes.Header) {
+		fmt.Fprintln(a.Err, "note: "+phrase.Printable(note))
+	}
+	return err
+}

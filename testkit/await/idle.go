@@ -1,0 +1,225 @@
+package await
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/sleep"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/internal/account"
+	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+	"github.com/oncelog/oncelog/testkit/internal/idle"
+	"github.com/oncelog/oncelog/testkit/internal/progress"
+)
+
+const (
+	// IdleTimeout is the timeout of Idle if its context has no deadline. Kafka Streams commits only every 30 s.
+	IdleTimeout = 60 * time.Second
+	// surveyPause is the time between two surveys while there is work left. A quiet period follows that work, so the wait ends no later.
+	surveyPause = 200 * time.Millisecond
+	// longestPause limits the time between two surveys during a quiet period.
+	longestPause = time.Second
+)
+
+// Tests holds what Idle needs besides a client and the events of all brokers.
+type Tests struct {
+	broker.IdleSettings
+	Journal *Journal    // may be nil
+	Events  *event.Ring // that of the brokers; nil if they keep none
+	Brokers int         // how many brokers the events can come from, if that may not be all; otherwise 0
+}
+
+func (t *Tests) hasHistory() bool { return t.Journal != nil && t.Events != nil }
+
+var (
+	errNoHistory = badRequestf("the wait until idle needs the events of the broker: use oncelog dev or brokertest, " +
+		"without oncelog.events=0. With other brokers, wait for each group and topic by name")
+	errOtherBrokers = badRequestf("the wait until idle needs the events of all brokers, but this console has only those of its own: " +
+		"use oncelog dev --brokers, or wait for each group and topic by name")
+)
+
+// Idle waits until the service under test has done all its work, as package idle decides: some group reads the input, no group
+// owes a record, no transaction or faulted request is open, and nothing has happened for the quiet period. It fails early
+// if a group has skipped a record.
+func (c *Cluster) Idle(ctx context.Context) error {
+	if !c.Tests.hasHistory() {
+		return errNoHistory
+	}
+	if _, bounded := ctx.Deadline(); !bounded {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, IdleTimeout)
+		defer cancel()
+	}
+	c.noteLateWrite(ctx)
+	c.endHit()
+	called := time.Now()
+	w := &idling{Cluster: c, decide: func(f *idle.Facts) *idle.Obstacle { return idle.Decide(f, called) }}
+	if err := w.wait(ctx); err != nil {
+		return err
+	}
+	w.last.remember(called)
+	w.last.noteUnconfirmed()
+	c.Reads.countWait()
+	c.coverInputs(ctx)
+	return nil
+}
+
+// An idling is a wait until decide finds no obstacle.
+type idling struct {
+	*Cluster
+	decide func(*idle.Facts) *idle.Obstacle
+	intro  string // the start of the message of a timeout
+
+	last     *survey // the last complete one, or nil
+	obstacle *idle.Obstacle
+	next     time.Time // of the next survey
+	examiner *diagnosis.Examiner
+}
+
+func (w *idling) wait(ctx context.Context) error {
+	err := w.until(ctx, w.done, w.missing)
+	if err == nil {
+		return nil
+	}
+	if w.obstacle != nil && w.obstacle.Behind != nil {
+		g := w.obstacle.Behind
+		return w.withGroupAccount(ctx, err, w.examiner, account.Scope{Group: g.Name, Topics: g.Topics})
+	}
+	return w.withDownBrokers(ctx, err)
+}
+
+func (w *idling) done(ctx context.Context) (bool, error) {
+	if !sleep.For(ctx, time.Until(w.next)) {
+		return false, ctx.Err()
+	}
+	w.next = time.Now().Add(surveyPause)
+	s := w.newSurvey(ctx)
+	if err := s.collect(ctx); errors.As(err, new(progress.UnknownTopicError)) {
+		return false, nil // it was deleted during the survey
+	} else if err != nil {
+		return false, err
+	}
+	obstacle := w.decide(&s.Facts)
+	if obstacle == nil { // unless something has happened during the survey
+		s.readPast(ctx)
+		obstacle = w.decide(&s.Facts)
+	}
+	switch w.last, w.obstacle = s, obstacle; {
+	case obstacle == nil:
+		return true, nil
+	case obstacle.Final:
+		return false, &MissingError{w.missing(ctx)}
+	case !obstacle.Until.IsZero():
+		w.next = time.Now().Add(min(time.Until(obstacle.Until), longestPause))
+	}
+	return false, nil
+}
+
+// missing returns the message for the last obstacle.
+func (w *idling) missing(ctx context.Context) string {
+	o := w.obstacle
+	if o == nil {
+		return w.intro + "the time was over before the broker could be checked"
+	}
+	sentences := append([]string{o.Text}, o.Advice...)
+	if g := o.Behind; g != nil {
+		sentences = slices.Concat(w.explain(ctx, g, o.Text), o.Advice)
+	}
+	for i := range len(sentences) - 1 {
+		sentences[i] = endSentence(strings.TrimSuffix(sentences[i], "."))
+	}
+	return w.intro + strings.Join(sentences, " ")
+}
+
+// explain returns sentences on why a group is not done. fact is the one that needs no further request.
+func (w *idling) explain(ctx context.Context, g *idle.Group, fact string) []string {
+	if g.Rebalancing || w.last.readings[g.Name] == nil {
+		w.examiner = w.Cluster.examiner(ctx)
+		if d, err := w.examiner.Members(ctx, g.Name); err == nil && d.HasFindings() { // the fact is useful without them
+			fact += "; " + d.Reasons()
+		}
+		return []string{fact}
+	}
+	r := &reading{Reading: w.last.readings[g.Name], cluster: w.Cluster}
+	sentences := []string{"group " + r.missing(ctx)}
+	w.examiner = r.examiner
+	if g.Connected && len(g.Unread) == 1 && r.lacksOnlyLast(ctx, g.Unread[0]) {
+		sentences = append(sentences, "If the service skips a bad record without a commit, send a good record after it")
+	}
+	return sentences
+}
+
+// lacksOnlyLast reports whether the group has committed all records of p's topic but one.
+func (r *reading) lacksOnlyLast(ctx context.Context, p progress.Place) bool {
+	read, all, exact := r.Count(ctx, p.Topic)
+	return exact && read == all-1
+}
+
+// remember records in the journal that s has ended a wait that was called at the given time.
+func (s *survey) remember(called time.Time) {
+	step := idleStep{At: s.Now.UnixNano(), N: s.Past.Last.N, ends: map[string]position{}, consumed: map[string]bool{}}
+	step.quietSince = slices.MaxFunc([]time.Time{called, s.Past.Last.Time()}, time.Time.Compare)
+	s.ends.Each(func(end kadm.ListedOffset) {
+		if step.ends[end.Topic].at == nil {
+			step.ends[end.Topic] = position{s.topics[end.Topic].ID, map[int32]int64{}}
+		}
+		step.ends[end.Topic].at[end.Partition] = end.Offset
+	})
+	for _, g := range s.Groups {
+		for _, topic := range g.Topics {
+			step.consumed[topic] = true
+		}
+	}
+	s.Tests.Journal.update(func(steps *steps) { steps.idle = step })
+}
+
+// noteUnconfirmed gives the notes of a wait for each group about commits whose client has not learned of their success.
+func (s *survey) noteUnconfirmed() {
+	if s.Faults == nil {
+		return
+	}
+	for _, g := range s.Groups {
+		w := &confirmation{Cluster: s.Cluster, subject: commits.Subject{Group: g.Name}}
+		w.open = slices.DeleteFunc(commits.Of(s.Faults).Report(w.subject).Commits, func(u commits.Unconfirmed) bool {
+			return u.AnyGroup || u.State == commits.Waiting || u.Member && !g.Connected || u.Topic != "" && !slices.Contains(g.Topics, u.Topic)
+		})
+		w.note()
+	}
+}
+
+// noteLateWrite gives a note if the first thing that has happened since the last Idle is a write that looks like a result.
+func (c *Cluster) noteLateWrite(ctx context.Context) {
+	if !c.Tests.hasHistory() {
+		return
+	}
+	if last := c.Tests.Journal.read().idle; last.At == 0 || last.checked {
+		return
+	}
+	s := c.newSurvey(ctx)
+	last, first := s.steps.idle, s.Past.First
+	if first.At == 0 && !s.Past.Began.After(last.Stamp) {
+		return
+	}
+	c.Tests.Journal.update(func(steps *steps) { steps.idle.checked = steps.idle.checked || steps.idle.Stamp == last.Stamp })
+	if topic := first.WrittenTopic(); topic != "" && !last.consumed[topic] { // otherwise it may be input of the test's own producer
+		silence := first.Time().Sub(last.quietSince)
+		c.notef("%s after a silence of %s, when the wait until idle had ended. If that is work of the service, start the broker with --set %s=%d",
+			first, diagnosis.Seconds(silence), idle.QuietSetting, (silence.Truncate(time.Second) + 2*time.Second).Milliseconds())
+	}
+}
+
+// rules returns the active rules of c.Faults.
+func (c *Cluster) rules() []fault.Standing {
+	if c.Faults == nil {
+		return nil
+	}
+	return c.Faults.List()
+}

@@ -1,0 +1,221 @@
+package await
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/leaders"
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/internal/history"
+	"github.com/oncelog/oncelog/testkit/internal/idle"
+	"github.com/oncelog/oncelog/testkit/internal/progress"
+	"github.com/oncelog/oncelog/testkit/internal/readers"
+	"github.com/oncelog/oncelog/testkit/logread"
+)
+
+// A survey collects the facts of package idle once. They are not read at one instant, so they hold only if the events that are
+// read afterwards show no activity.
+type survey struct {
+	*Cluster
+	idle.Facts
+	admin  *kadm.Client
+	steps  steps
+	events []event.Event
+	only   map[string]bool // the topics to look at; nil for all
+
+	topics       kadm.TopicDetails // those of the work
+	starts, ends kadm.ListedOffsets
+	listed       kadm.ListedGroups
+	committed    kadm.FetchOffsetsResponses
+	partitions   map[progress.Place]*idle.Partition // those with records
+	readings     map[string]*progress.Reading       // of the groups that may be behind
+	history      func() *history.History
+}
+
+// newSurvey returns a survey that has only the facts that need no request.
+func (c *Cluster) newSurvey(ctx context.Context) *survey {
+	s := &survey{Cluster: c, admin: kadm.NewClient(c.Client), readings: map[string]*progress.Reading{}}
+	var endless []string
+	for _, rule := range c.rules() {
+		if rule.Rule.Times == 0 {
+			endless = append(endless, rule.ID)
+		}
+	}
+	s.Scope, s.Now = idle.NewScope(c.Tests.Quiet, c.Tests.Ignore, endless), time.Now()
+	s.readPast(ctx)
+	s.history = sync.OnceValue(func() *history.History { return historyOfReaders(s.events) })
+	return s
+}
+
+// historyOfReaders returns a history of only those events that package readers needs to find the groups of fetches.
+func historyOfReaders(events []event.Event) *history.History {
+	var needed []event.Event
+	for i := range events {
+		if kind := events[i].Kind; kind == event.Group || kind == event.Append {
+			needed = append(needed, events[i])
+		}
+	}
+	return history.New(needed)
+}
+
+// readPast reads the events, and the requests that rules have stalled.
+func (s *survey) readPast(ctx context.Context) {
+	s.steps = s.Tests.Journal.read()
+	if s.Faults != nil {
+		s.Stalls = commits.Of(s.Faults).Stalls()
+	}
+	s.events = s.Events(ctx)
+	s.Past = idle.PastOf(s.events, s.Scope, s.steps.began, s.steps.idle.Stamp)
+	s.Tests.Journal.update(func(steps *steps) {
+		if s.Past.Began.After(steps.began) {
+			steps.began = s.Past.Began
+		}
+	})
+}
+
+// collect adds all other facts. The history of fetches comes after the offsets, so that it explains each of them.
+func (s *survey) collect(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{s.listTopics, s.listGroups, s.readFetches, s.addGroups, s.addTransactions} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	s.addInputs()
+	return nil
+}
+
+func (s *survey) listTopics(ctx context.Context) error {
+	metadata, err := s.admin.Metadata(ctx)
+	if err != nil {
+		return err
+	}
+	if own := s.Tests.Brokers; own > 0 && len(metadata.Brokers) > own {
+		return errOtherBrokers
+	}
+	s.topics = metadata.Topics
+	if err := leaders.Missing(s.topics, leaders.Groups, leaders.Transactions); err != nil {
+		return err
+	}
+	maps.DeleteFunc(s.topics, func(name string, _ kadm.TopicDetail) bool { return !s.HasTopic(name) || s.only != nil && !s.only[name] })
+	if err := leaders.Missing(s.topics, s.topics.Names()...); err != nil || len(s.topics) == 0 {
+		return err
+	}
+	starts, startErr := s.admin.ListStartOffsets(ctx, s.topics.Names()...)
+	ends, endErr := s.admin.ListEndOffsets(ctx, s.topics.Names()...)
+	s.starts, s.ends = starts, ends
+	return cmp.Or(startErr, endErr, starts.Error(), ends.Error(), s.checkListed())
+}
+
+// checkListed returns an error if the offsets lack a partition, because the client has used older metadata.
+func (s *survey) checkListed() error {
+	for name, t := range s.topics {
+		if min(len(s.starts[name]), len(s.ends[name])) < len(t.Partitions) {
+			return fmt.Errorf("%s: %w", name, kerr.UnknownTopicOrPartition)
+		}
+	}
+	return nil
+}
+
+// listGroups reads the groups and their offsets.
+func (s *survey) listGroups(ctx context.Context) error {
+	gap, err := leaders.List(ctx, s.Client, leaders.Groups, func() (err error) {
+		s.listed, err = s.admin.ListGroups(ctx)
+		return err
+	})
+	if err = cmp.Or(err, gap); err != nil {
+		return err
+	}
+	maps.DeleteFunc(s.listed, func(name string, _ kadm.ListedGroup) bool { return s.Ignores(name) })
+	s.committed = s.admin.FetchManyOffsets(ctx, s.listed.Groups()...)
+	for _, one := range s.committed {
+		if one.Err != nil && !errors.Is(one.Err, kerr.GroupIDNotFound) {
+			return one.Err
+		}
+	}
+	return nil
+}
+
+// readFetches reads the history of the partitions that have records.
+func (s *survey) readFetches(ctx context.Context) error {
+	s.partitions = map[progress.Place]*idle.Partition{}
+	s.ends.Each(func(end kadm.ListedOffset) {
+		if start := s.starts[end.Topic][end.Partition].Offset; start < end.Offset {
+			s.partitions[progress.Place{Topic: end.Topic, Partition: end.Partition}] = &idle.Partition{Start: start, End: end.Offset}
+		}
+	})
+	return addFetches(ctx, s.Cluster, s.partitions, s.history())
+}
+
+// addFetches adds the history of fetches to each of the partitions.
+func addFetches(ctx context.Context, c *Cluster, partitions map[progress.Place]*idle.Partition, h *history.History) error {
+	topics := map[string]bool{}
+	for place := range partitions {
+		topics[place.Topic] = true
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+	now := time.Now()
+	histories, err := logread.FetchHistories(ctx, c.Client, slices.Sorted(maps.Keys(topics))...)
+	if err != nil {
+		return err
+	}
+	for place, p := range partitions {
+		fetches := histories[place.Topic]
+		p.PartitionHistory, p.Complete = fetches.Partition(place.Partition), fetches.Missing == ""
+		p.Readers = readers.Of(fetches, place.Topic, place.Partition, h, now)
+	}
+	return nil
+}
+
+// addTransactions adds the transactions that have not ended, and have written to a topic of the work.
+func (s *survey) addTransactions(ctx context.Context) error {
+	var listed kadm.ListedTransactions
+	gap, err := leaders.List(ctx, s.Client, leaders.Transactions, func() (err error) {
+		listed, err = s.admin.ListTransactions(ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
+		return err
+	})
+	if err = cmp.Or(err, gap); err != nil || len(listed) == 0 {
+		return err
+	}
+	described, err := s.admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
+	for _, t := range described.Sorted() {
+		if slices.ContainsFunc(t.Topics.Topics(), s.HasTopic) {
+			s.Transactions = append(s.Transactions, t.TxnID)
+		}
+		if !errors.Is(t.Err, kerr.TransactionalIDNotFound) {
+			err = cmp.Or(err, t.Err)
+		}
+	}
+	return err
+}
+
+// addInputs adds the topics that the test has written since it began, if they still have records.
+func (s *survey) addInputs() {
+	for _, topic := range slices.Sorted(maps.Keys(s.steps.inputs)) {
+		step, hasRecords, unfetched := s.steps.inputs[topic], false, false
+		in := idle.Input{Topic: topic, Fixture: step.fixture}
+		for number := range s.topics[topic].Partitions {
+			if p := s.partitions[progress.Place{Topic: topic, Partition: number}]; p != nil {
+				in.Reader = p.ReaderWithoutGroup()
+				hasRecords, unfetched = true, unfetched || in.Reader == ""
+			}
+		}
+		if unfetched {
+			in.Reader = ""
+		}
+		if hasRecords && !s.Past.Began.After(step.Stamp) {
+			s.Inputs = append(s.Inputs, in)
+		}
+	}
+}

@@ -1,0 +1,249 @@
+package idle
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
+)
+
+// SeekTime is how long a consumer that has begun behind a record may take to seek back to it.
+const SeekTime = time.Second
+
+// maxNamed limits the topics that a message names.
+const maxNamed = 5
+
+// An Obstacle is a reason why a service is not idle.
+type Obstacle struct {
+	Text   string
+	Advice []string  // whole sentences, without their last period
+	Until  time.Time // when it ends by itself; zero if it does not
+	Final  bool      // it never ends
+	Behind *Group    // the group that has records left, if that is the reason
+}
+
+// Decide returns the first reason why a wait that was called at the given time cannot end yet, or nil. A cause comes before its
+// effects.
+func Decide(f *Facts, called time.Time) *Obstacle {
+	return first(skipped(f), stalled(f), unready(f), behind(f, true), openTransaction(f), unreadInput(f), noConsumer(f), retrying(f), busy(f, called))
+}
+
+// DecideRead is like Decide for a read. It waits only for connected groups and for faults, and its quiet period can begin before
+// the call.
+func DecideRead(f Facts) *Obstacle {
+	f.Groups = slices.DeleteFunc(slices.Clone(f.Groups), func(g Group) bool { return !g.Connected })
+	return first(stalled(&f), unready(&f), behind(&f, false), retrying(&f), busy(&f, time.Time{}))
+}
+
+// first returns the first obstacle that is not nil. If several end by themselves, it gets the latest of their times.
+func first(obstacles ...*Obstacle) (found *Obstacle) {
+	for _, o := range obstacles {
+		switch {
+		case found == nil:
+			found = o
+		case o != nil && !found.Until.IsZero() && o.Until.After(found.Until):
+			found.Until = o.Until
+		}
+	}
+	return found
+}
+
+func skipped(f *Facts) *Obstacle {
+	for _, g := range f.Groups {
+		s := g.Skip
+		if s == nil {
+			continue
+		}
+		o := &Obstacle{Text: fmt.Sprintf("group %s has skipped offset %d of %s: %s", g.Name, s.Offset, s.Place, s.cause())}
+		o.Final = s.IsFinal(f.Now)
+		o.Advice = []string{s.Advice, f.IgnoreAdvice(g.Name)}
+		return o
+	}
+	return nil
+}
+
+// IsFinal reports whether the consumer has had the time to seek back.
+func (g Gap) IsFinal(now time.Time) bool {
+	return g.After == nil || now.Sub(time.Unix(0, g.After.Began.At)) >= SeekTime
+}
+
+// FollowsReset reports whether the consumer has found no offset to begin at, so that its setting has chosen the end of the log.
+func (g Gap) FollowsReset() bool {
+	return g.After != nil && (g.After.Share || g.First <= g.After.LogStart || g.After.LookedUp && g.After.GroupOffset < g.After.LogStart)
+}
+
+func (g Gap) cause() string {
+	switch {
+	case g.After == nil:
+		return fmt.Sprintf("it has committed offset %d, but was never sent that record", g.End)
+	case g.WasSent:
+		return fmt.Sprintf("one consumer did not commit it, and the next found no committed offset, and began at offset %d", g.After.First)
+	case g.FollowsReset():
+		return fmt.Sprintf("it began at offset %d, behind the records that were there", g.After.First)
+	}
+	return fmt.Sprintf("it went on at offset %d, and was never sent that record", g.After.First)
+}
+
+// OpenStall returns the oldest request that is still stalled, or nil.
+func (f *Facts) OpenStall() *commits.Stalled {
+	for i, s := range f.Stalls {
+		if s.Ended.IsZero() && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics) {
+			return &f.Stalls[i]
+		}
+	}
+	return nil
+}
+
+func stalled(f *Facts) *Obstacle {
+	s := f.OpenStall()
+	if s == nil {
+		return nil
+	}
+	return &Obstacle{
+		Text:   fmt.Sprintf("rule %s (%s) has hit a %s request of client %s, which is still open", s.Rule.ID, s.Rule.Act, s.API.Name(), s.Client),
+		Advice: []string{"Give the client a shorter timeout than the wait, or end the fault first"},
+	}
+}
+
+// retrying allows for the backoff of a client that a rule has hit.
+func retrying(f *Facts) *Obstacle {
+	o := new(Obstacle)
+	if hit := f.Past.LastHit; hit.event != nil {
+		o.Text, o.Until = hit.String(), hit.Time()
+	}
+	for _, s := range f.Stalls {
+		if s.Ended.After(o.Until) && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics) {
+			o.Text, o.Until = fmt.Sprintf("a fault of rule %s (%s) ended", s.Rule.ID, s.Rule.Act), s.Ended
+		}
+	}
+	o.Text += fmt.Sprintf(" %s ago, and a client may still repeat its request", f.since(o.Until))
+	if o.Until = o.Until.Add(commits.RetryTime); !f.Now.Before(o.Until) {
+		return nil
+	}
+	return o
+}
+
+func (f *Facts) since(t time.Time) string { return diagnosis.Seconds(max(f.Now.Sub(t), 0)) }
+
+func unready(f *Facts) *Obstacle {
+	for i, g := range f.Groups {
+		o := &Obstacle{Advice: []string{f.IgnoreAdvice(g.Name)}}
+		switch {
+		case g.Rebalancing:
+			o.Text, o.Behind = fmt.Sprintf("group %s is rebalancing", g.Name), &f.Groups[i]
+		case g.Unplaced != "":
+			o.Text = fmt.Sprintf("group %s has not fetched %s yet", g.Name, g.Unplaced)
+		default:
+			continue
+		}
+		return o
+	}
+	return nil
+}
+
+// behind finds a group with records left. Those behind a transaction count only with blocked.
+func behind(f *Facts, blocked bool) *Obstacle {
+	for i, g := range f.Groups {
+		left := g.Unread
+		if blocked {
+			left = slices.Concat(left, g.Blocked)
+		}
+		if len(left) == 0 {
+			continue
+		}
+		o := &Obstacle{Text: fmt.Sprintf("group %s has not committed all records of %s", g.Name, left[0]), Behind: &f.Groups[i]}
+		if !g.Connected {
+			o.Advice = []string{fmt.Sprintf("If %s belongs to an earlier test, stop its consumers, and then clear the broker", g.Name)}
+		}
+		o.Advice = append(o.Advice, f.IgnoreAdvice(g.Name))
+		return o
+	}
+	return nil
+}
+
+func openTransaction(f *Facts) *Obstacle {
+	if len(f.Transactions) == 0 {
+		return nil
+	}
+	return &Obstacle{
+		Text:   fmt.Sprintf("transaction %s has not ended", f.Transactions[0]),
+		Advice: []string{"If its producer was killed, skip its timeout with clock. If a rule holds its markers, end the fault first"},
+	}
+}
+
+// unreadInput finds a topic of a send that no group reads, or a fixture of which no group reads any topic. A consumer without a
+// group is enough only beside a group that reads other input, because nothing shows when it has done its work.
+func unreadInput(f *Facts) *Obstacle {
+	hasGroup := func(in Input) bool {
+		return slices.ContainsFunc(f.Groups, func(g Group) bool { return slices.Contains(g.Topics, in.Topic) })
+	}
+	anyHasGroup := slices.ContainsFunc(f.Inputs, hasGroup)
+	isRead := func(in Input) bool { return hasGroup(in) || in.Reader != "" && anyHasGroup }
+	fixtureIsRead := slices.ContainsFunc(f.Inputs, func(in Input) bool { return in.Fixture && isRead(in) })
+	unread := slices.DeleteFunc(slices.Clone(f.Inputs), func(in Input) bool { return isRead(in) || in.Fixture && fixtureIsRead })
+	if len(unread) == 0 {
+		return nil
+	}
+	var names []string
+	for _, in := range unread {
+		if in.Reader != "" {
+			return &Obstacle{
+				Text:   fmt.Sprintf("client %s has fetched %s, but has committed no offset, so nothing shows when it is done", in.Reader, in.Topic),
+				Advice: []string{countAdvice, f.IgnoreAdvice(in.Topic)},
+			}
+		}
+		names = append(names, in.Topic)
+	}
+	o := &Obstacle{Text: fmt.Sprintf("no group has read %s, which the test has written%s", phrase.FirstOf(names, maxNamed), f.otherTopics())}
+	o.Advice = []string{startAdvice, f.IgnoreAdvice(names[0])}
+	return o
+}
+
+const (
+	startAdvice = "Check that the service runs, uses this broker, and subscribes to its input"
+	countAdvice = "If the service commits no offsets, read its results with a count instead"
+)
+
+// otherTopics returns a clause with what the groups do read, or "".
+func (f *Facts) otherTopics() string {
+	var clauses []string
+	for _, g := range f.Groups[:min(len(f.Groups), maxNamed)] {
+		clauses = append(clauses, fmt.Sprintf("; group %s reads %s", g.Name, phrase.FirstOf(g.Topics, maxNamed)))
+	}
+	return strings.Join(clauses, "")
+}
+
+// noConsumer finds a service that has not started yet, or not again after a crash.
+func noConsumer(f *Facts) *Obstacle {
+	if slices.ContainsFunc(f.Groups, func(g Group) bool { return !g.Died }) {
+		return nil
+	}
+	if len(f.Groups) > 0 {
+		return &Obstacle{
+			Text:   fmt.Sprintf("the consumers of group %s have ended without leaving, and none has come back", f.Groups[0].Name),
+			Advice: []string{"Wait while the service runs"},
+		}
+	}
+	return &Obstacle{Text: "no consumer has joined a group, or committed an offset", Advice: []string{startAdvice, countAdvice}}
+}
+
+// busy finds a quiet period that is not over. It begins with the last activity, and no earlier than from.
+func busy(f *Facts, from time.Time) *Obstacle {
+	o := &Obstacle{Until: from.Add(f.Quiet)}
+	o.Text = fmt.Sprintf("the quiet period of %s is not over", diagnosis.Seconds(f.Quiet))
+	o.Advice = []string{"Allow a longer timeout"}
+	if last := f.Past.Last; last.event != nil && !last.Time().Before(from) {
+		o.Text += fmt.Sprintf(": %s %s ago", last, f.since(last.Time()))
+		if o.Until = last.Time().Add(f.Quiet); last.Name() != "" {
+			o.Advice = []string{"If the work is not done yet, allow a longer timeout", f.IgnoreAdvice(last.Name())}
+		}
+	}
+	if !f.Now.Before(o.Until) {
+		return nil
+	}
+	return o
+}

@@ -1,0 +1,133 @@
+package idle
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/oncelog/oncelog/internal/fetching"
+	"github.com/oncelog/oncelog/testkit/internal/readers"
+)
+
+// A Partition holds the history of the fetches of a partition.
+type Partition struct {
+	*fetching.PartitionHistory
+	Readers    []*readers.Reader
+	Complete   bool  // the history lacks no entry
+	Start, End int64 // of the log
+}
+
+// reader returns the reader that is a group, which may have read nothing.
+func (p *Partition) reader(group string) *readers.Reader {
+	if i := slices.IndexFunc(p.Readers, func(r *readers.Reader) bool { return r.Group == group }); i >= 0 {
+		return p.Readers[i]
+	}
+	return new(readers.Reader)
+}
+
+// IsFetchedBy reports whether a connection on which a group has fetched p is open.
+func (p *Partition) IsFetchedBy(group string) bool {
+	isOpen := func(r *readers.Range) bool { return !r.Share && r.Closed == 0 }
+	return slices.ContainsFunc(p.reader(group).Ranges, isOpen)
+}
+
+// HadMember reports whether a group has had a member in p during the test: one that was assigned p since the test began, or that
+// was still connected after its first record. hasMembers says whether the group has any now, even without a connection.
+func (p *Partition) HadMember(group string, hasMembers bool, past *Past) bool {
+	connected, own := int64(0), past.Of(group) // until when
+	for _, a := range p.Assignments {
+		if a.Group != group {
+			continue
+		}
+		if a.Began.At > past.Began.At || a.Began.At == past.Began.At && own.Changed != 0 {
+			return true
+		}
+		connected = max(connected, cmp.Or(a.Closed, math.MaxInt64))
+	}
+	for _, r := range p.reader(group).Ranges {
+		if r.End > max(r.First, p.Start) && r.SentAt(r.End-1).To >= past.FirstRecord {
+			return true
+		}
+		if !r.Share && connected != 0 { // a client can close the connection of its assignment early
+			connected = max(connected, cmp.Or(r.Closed, math.MaxInt64))
+		}
+	}
+	if !hasMembers { // a client can keep its connections after it has left
+		connected = min(connected, own.Removed)
+	}
+	return connected > past.FirstRecord
+}
+
+// ReaderWithoutGroup returns the ID of a client without a group that has fetched p to its end, or "".
+func (p *Partition) ReaderWithoutGroup() string {
+	for _, r := range p.Readers {
+		hasAll := func(one *readers.Range) bool {
+			return one.First < p.End && one.End >= p.End && len(one.Candidates) == 0
+		}
+		if r.Group == "" && slices.ContainsFunc(r.Ranges, hasAll) {
+			return cmp.Or(r.Client, "without an id")
+		}
+	}
+	return ""
+}
+
+// A Gap holds the offsets from First up to End, which a group has passed.
+type Gap struct {
+	First, End int64
+	// After is the range that has begun behind them. It is nil if the group has only committed past them.
+	After *readers.Range
+	// WasSent is true if an earlier consumer was sent them, and has not committed them.
+	WasSent bool
+}
+
+// Gaps returns the offsets that a group has passed without being sent them, or without committing them, sorted. committed is
+// its offset. They can include markers and aborted records. It returns nothing if the history cannot show a gap.
+func (p *Partition) Gaps(group string, committed int64) (gaps []Gap) {
+	r := p.reader(group)
+	all := slices.Concat(r.Ranges, r.Possible)
+	if !p.Complete || len(all) == 0 {
+		return nil
+	}
+	if r.IsShare() { // it is sent all that follows its start
+		if first := r.Ranges[0]; first.Member == "" && first.First > p.Start {
+			return []Gap{{First: p.Start, End: first.First, After: first}}
+		}
+		return nil
+	}
+	position := r.Position()
+	if position < 0 { // other groups have its client id, and any of these ranges may be its own
+		position = slices.MinFunc(all, func(a, b *readers.Range) int { return cmp.Compare(a.End, b.End) }).End
+	}
+	from := max(p.Start, p.setByHand(group))
+	covered, passed := from, min(max(position, committed), p.End)
+	slices.SortStableFunc(all, func(a, b *readers.Range) int { return cmp.Compare(a.First, b.First) })
+	for _, next := range all {
+		if end := min(next.First, passed); covered < end {
+			gaps = append(gaps, Gap{First: covered, End: end, After: next})
+		}
+		covered = max(covered, next.End)
+	}
+	if covered < passed {
+		gaps = append(gaps, Gap{First: covered, End: passed})
+	}
+	for _, f := range r.Passed() {
+		if f.End > from {
+			gaps = append(gaps, Gap{First: max(f.First, from), End: f.End, After: f.After, WasSent: true})
+		}
+	}
+	slices.SortFunc(gaps, func(a, b Gap) int { return cmp.Compare(a.First, b.First) })
+	return gaps
+}
+
+// setByHand returns the highest offset that a fixture or an administrator has given a group, or 0.
+func (p *Partition) setByHand(group string) (offset int64) {
+	for _, c := range p.Commits {
+		leadsThere := func(r fetching.Entry) bool {
+			return r.Client == c.Client && r.First <= c.End && c.End <= r.End && c.Last.After(r.Began)
+		}
+		if c.Group == group && c.Member == "" && !slices.ContainsFunc(p.Ranges, leadsThere) {
+			offset = max(offset, c.End)
+		}
+	}
+	return offset
+}

@@ -1,0 +1,173 @@
+package idle
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/testkit/fixture"
+	"github.com/oncelog/oncelog/testkit/internal/progress"
+)
+
+// An Activity is an event that begins the quiet period again. The zero value is before all others.
+type Activity struct {
+	Stamp
+	event *event.Event
+}
+
+// String returns what has happened, as a clause.
+func (a Activity) String() string {
+	switch e := a.event; e.Kind {
+	case event.Append:
+		return fmt.Sprintf("client %s wrote to %s", e.Client, e.Topic)
+	case event.Commit, event.Delivery:
+		return fmt.Sprintf("group %s made progress in %s", e.Group, e.Topic)
+	case event.Transaction:
+		return fmt.Sprintf("transaction %s changed its state", e.TransactionalID)
+	case event.Fault:
+		return fmt.Sprintf("rule %s (%s) hit", e.Rule, e.State)
+	}
+	return fmt.Sprintf("the members of group %s changed", a.event.Group)
+}
+
+// Name returns the group or topic that a test could ignore to leave out a, or "".
+func (a Activity) Name() string {
+	if a.event.Kind == event.Fault {
+		return ""
+	}
+	return cmp.Or(a.event.Group, a.event.Topic)
+}
+
+// WrittenTopic returns the topic if a is a write of a client other than the test's send, and otherwise "".
+func (a Activity) WrittenTopic() string {
+	if a.event == nil || a.event.Kind != event.Append || strings.HasPrefix(a.event.Client, fixture.SendClientPrefix) {
+		return ""
+	}
+	return a.event.Topic
+}
+
+// A Past holds what the events show. Its maps cover the time since Began.
+type Past struct {
+	Began       Stamp // of the test: the last clear, reset or fixture
+	FirstRecord int64 // when the first record since then was stored, in Unix nanoseconds; math.MaxInt64 if none was
+
+	Last    Activity
+	LastHit Activity
+	First   Activity // the first since the mark that was passed to PastOf, unless the test began later
+
+	Groups  map[string]*GroupPast
+	Written map[progress.Place]int64 // the newest offset that a client other than send has written
+
+	scope        *Scope
+	offsets      map[groupPlace]int64 // the newest committed ones
+	transactions map[string]bool      // the transactional IDs whose present transaction is part of the work
+	hadRequests  bool                 // the events reach back before Began
+}
+
+// A GroupPast holds what the events show of a group.
+type GroupPast struct {
+	Changed int64           // when its members last changed, in Unix nanoseconds; 0 if they have not
+	Removed int64           // when it last lost a member, also before the test began; 0 if it has not
+	Expired bool            // that member has timed out
+	Moved   map[string]bool // the topics in which it has committed a new offset, or acknowledged records
+}
+
+type groupPlace struct {
+	group string
+	progress.Place
+}
+
+// PastOf summarizes events, which are sorted by time. began is the last known start of a test, which the events may have lost.
+func PastOf(events []event.Event, scope *Scope, began, mark Stamp) *Past {
+	p := &Past{
+		Began: LastClear(events, began), FirstRecord: math.MaxInt64, Groups: map[string]*GroupPast{}, Written: map[progress.Place]int64{},
+		scope: scope, offsets: map[groupPlace]int64{}, transactions: map[string]bool{},
+	}
+	for i := range events {
+		e := &events[i]
+		isOfTest := stampOf(e).After(p.Began)
+		p.hadRequests = p.hadRequests || !isOfTest && (e.Kind == event.Request || e.Kind == event.Append)
+		if !p.isActivity(e) {
+			continue
+		}
+		if p.Last = (Activity{stampOf(e), e}); e.Kind == event.Fault {
+			p.LastHit = p.Last
+		}
+		if p.First.event == nil && p.Last.After(mark) && !p.Began.After(mark) {
+			p.First = p.Last
+		}
+		if e.Kind == event.Group && (e.Action == event.Leave || e.Action == event.Expire) {
+			g := p.group(e.Group)
+			g.Removed, g.Expired = e.At, e.Action == event.Expire
+		}
+		if isOfTest {
+			p.add(e)
+		}
+	}
+	if !p.hadRequests && p.FirstRecord != math.MaxInt64 { // earlier records may be missing
+		p.FirstRecord = p.Began.At
+	}
+	return p
+}
+
+// LastClear returns the stamp of the last clear or reset in events, or known if that is later.
+func LastClear(events []event.Event, known Stamp) Stamp {
+	for i := range events {
+		if e := &events[i]; e.Kind == event.Broker && (e.State == "clear" || e.State == "reset") && stampOf(e).After(known) {
+			known = stampOf(e)
+		}
+	}
+	return known
+}
+
+// isActivity reports whether e is part of the work. It must see all events, in their order.
+func (p *Past) isActivity(e *event.Event) (is bool) {
+	switch e.Kind {
+	case event.Fault:
+		return p.scope.hasFault(e.Rule, kmsg.Key(e.API), []string{e.Group}, []string{e.Topic})
+	case event.Transaction:
+		is = p.transactions[e.TransactionalID]
+		p.transactions[e.TransactionalID] = is && !strings.HasPrefix(e.State, "Complete")
+		return is
+	case event.Append, event.Group, event.Delivery:
+		is = true
+	case event.Commit: // a timer repeats the last commit, but not in a transaction
+		at := groupPlace{e.Group, progress.Place{Topic: e.Topic, Partition: e.Partition}}
+		before, known := p.offsets[at]
+		is = !known || before != e.Offset || e.TransactionalID != ""
+		p.offsets[at] = e.Offset
+	}
+	if is = is && p.scope.HasTopic(e.Topic) && !p.scope.Ignores(e.Group); is && e.TransactionalID != "" {
+		p.transactions[e.TransactionalID] = true
+	}
+	return is
+}
+
+// add records the newest activity, e, which belongs to the test.
+func (p *Past) add(e *event.Event) {
+	switch e.Kind {
+	case event.Append:
+		p.FirstRecord = min(p.FirstRecord, e.At)
+		if p.Last.WrittenTopic() != "" {
+			p.Written[progress.Place{Topic: e.Topic, Partition: e.Partition}] = e.LastOffset
+		}
+	case event.Group:
+		p.group(e.Group).Changed = e.At
+	case event.Commit, event.Delivery:
+		p.group(e.Group).Moved[e.Topic] = true
+	}
+}
+
+func (p *Past) group(name string) *GroupPast {
+	if p.Groups[name] == nil {
+		p.Groups[name] = &GroupPast{Moved: map[string]bool{}}
+	}
+	return p.Groups[name]
+}
+
+// Of returns what the events show of a group, which may be nothing.
+func (p *Past) Of(group string) *GroupPast { return cmp.Or(p.Groups[group], new(GroupPast)) }
