@@ -64,7 +64,7 @@ func TestBillsTheSameOrdersAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		stop := startBilling(t, server)
-		if err := server.WaitFor(t.Context(), "billing", "orders"); err != nil {
+		if err := server.WaitUntilIdle(t.Context()); err != nil {
 			t.Error(err)
 		}
 		stop()

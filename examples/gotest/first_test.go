@@ -15,7 +15,7 @@ func TestBillsEachOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer startBilling(t, server)()
-	if err := server.WaitFor(t.Context(), "billing", "orders"); err != nil {
+	if err := server.WaitUntilIdle(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	receipts, err := server.Records(t.Context(), "receipts", 0) // all of them
@@ -35,7 +35,7 @@ func TestBillsEachOrderOnce(t *testing.T) {
 	}
 	server.Fault(t, "lose-response api=Produce topic=receipts")
 	defer startBilling(t, server)()
-	if err := server.WaitFor(t.Context(), "billing", "orders"); err != nil {
+	if err := server.WaitUntilIdle(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	receipts, err := server.Records(t.Context(), "receipts", 0) // all of them

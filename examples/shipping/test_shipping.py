@@ -8,7 +8,7 @@ def test_ships_each_order_once(kafka, monkeypatch):
     monkeypatch.setenv("KAFKA_BOOTSTRAP_SERVERS", kafka.bootstrap)
     service = subprocess.Popen([sys.executable, "shipping.py"])
     try:
-        kafka.wait_for("shipping", topic="orders")  # until the consumer group "shipping" has committed both orders
+        kafka.wait_until_idle()  # until the service has committed both orders, and nothing more happens
     finally:
         service.kill()
         service.wait()

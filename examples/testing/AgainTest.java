@@ -16,7 +16,7 @@ class AgainTest {
             var billing = new Billing(kafka.bootstrap());
             billing.start();
             try {
-                kafka.waitFor("billing", "orders");
+                kafka.waitUntilIdle();
             } finally {
                 billing.interrupt();
                 billing.join();

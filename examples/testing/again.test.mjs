@@ -11,7 +11,7 @@ test('bills the same orders again', async () => {
     await kafka.reset({ fixture: 'shop.jsonl' })
     const service = spawn('node', ['billing.mjs', kafka.bootstrap], { stdio: 'inherit' })
     try {
-      await kafka.waitFor('billing', { topic: 'orders' })
+      await kafka.waitUntilIdle()
     } finally {
       service.kill()
       await once(service, 'exit')

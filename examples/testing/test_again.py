@@ -24,7 +24,7 @@ def test_bills_the_same_orders_again(kafka: oncelog.Broker) -> None:
     for _ in range(2):
         kafka.reset(fixture="shop.jsonl")
         with billing(kafka):
-            kafka.wait_for("billing", topic="orders")
+            kafka.wait_until_idle()
         assert [receipt.value for receipt in kafka.records("receipts")] == [b"paid order 1", b"paid order 2"]
         kafka.clock("8d")
         assert kafka.records("orders") == []

@@ -22,7 +22,7 @@ def broker():
 @pytest.fixture(scope="module", autouse=True)
 async def service(broker):
     task = asyncio.create_task(warehouse.serve(broker.bootstrap, broker.schema_registry))
-    await asyncio.to_thread(broker.wait_for, "warehouse", members=1)
+    await asyncio.to_thread(broker.wait_until_idle)
     yield
     task.cancel()
     with contextlib.suppress(asyncio.CancelledError):
@@ -37,8 +37,8 @@ def kafka(broker):
 
 
 async def processed(kafka):
-    """Wait until the service has committed all orders. The wait runs in a thread, so that the service can run."""
-    await asyncio.to_thread(kafka.wait_for, "warehouse", topic="orders")
+    """Wait until the service has done all its work. The wait runs in a thread, so that the service can run."""
+    await asyncio.to_thread(kafka.wait_until_idle)
 
 
 def shipments(kafka):

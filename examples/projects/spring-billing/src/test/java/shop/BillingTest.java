@@ -42,7 +42,6 @@ class BillingTest {
   @Test
   void billsAndMailsEachOrder() throws Exception {
     place(new Order("A-1", 2, 450L), new Order("A-2", 1, 1999L));
-    kafka.waitFor("mail", "invoices");
 
     var first = new Invoice("A-1", 900L);
     var second = new Invoice("A-2", 1999L);
@@ -65,7 +64,6 @@ class BillingTest {
     kafka.fault("error api=TxnOffsetCommit group=billing code=ILLEGAL_GENERATION");
 
     place(new Order("C-1", 3, 100L));
-    kafka.waitFor("mail", "invoices");
 
     var invoice = new Invoice("C-1", 300L);
     assertThat(values("invoices")).containsExactly(invoice);
@@ -75,7 +73,7 @@ class BillingTest {
   @Test
   void keepsAnOrderThatCannotBeDecoded() throws Exception {
     kafka.send("orders", "not Avro");
-    kafka.waitFor("billing", "orders");
+    kafka.waitUntilIdle();
 
     assertThat(kafka.records("orders-dlt")).map(StoredRecord::value).containsExactly("not Avro");
     assertThat(values("invoices")).isEmpty();
@@ -86,8 +84,6 @@ class BillingTest {
     doThrow(new IOException("The mail server is busy")).doNothing().when(mailer).send(any());
 
     place(new Order("D-1", 1, 500L));
-    kafka.waitFor("mail", "invoices");
-    kafka.waitFor("mail-retry", "invoices-retry");
 
     verify(mailer, times(2)).send(new Invoice("D-1", 500L));
     assertThat(values("invoices-dlt")).isEmpty();
@@ -98,21 +94,18 @@ class BillingTest {
     doThrow(new IOException("The mail server is down")).when(mailer).send(any());
 
     place(new Order("E-1", 1, 700L));
-    kafka.waitFor("mail", "invoices");
-    kafka.records("invoices-dlt", 1); // waits for the last attempt
-    kafka.waitFor("mail-retry", "invoices-retry");
 
     var invoice = new Invoice("E-1", 700L);
     assertThat(values("invoices-dlt")).containsExactly(invoice);
     verify(mailer, times(3)).send(invoice);
   }
 
-  /** Sends orders, and waits until they are billed. The broker encodes their JSON as Avro. */
+  /** Sends orders, and waits until the application is idle. The broker encodes their JSON as Avro. */
   private void place(Order... orders) throws Exception {
     for (Order order : orders) {
       kafka.send("orders", NewRecord.ofJson(order.toString()).key(order.getId()));
     }
-    kafka.waitFor("billing", "orders");
+    kafka.waitUntilIdle();
   }
 
   /** Returns the values of all committed records of a topic. */
