@@ -117,6 +117,9 @@ func (s *Server) await(wait func(*await.Cluster) error) error {
 	defer client.Close()
 	events := func(context.Context) []event.Event { return s.clientEvents() }
 	tests := await.Tests{IdleSettings: settings, Journal: &s.faults.steps, Events: s.Events()}
+	if _, hasOwnEvents := s.properties["oncelog.events"]; hasOwnEvents && s.inCluster {
+		tests.Events = nil // they lack those of the other brokers
+	}
 	return explainDenial(wait(&await.Cluster{
 		Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads, Tests: tests,
 	}))

@@ -224,6 +224,23 @@ func (r *Ring) count() int {
 	return count
 }
 
+// All yields the events that the ring has at the call, in the order of their numbers. It needs little memory, so each
+// event is valid only until the next one. Events that are evicted meanwhile are left out.
+func (r *Ring) All(yield func(*Event) bool) {
+	buffer := make([]Event, 128)
+	for after, last := uint64(0), r.Last(); after < last; after = buffer[len(buffer)-1].N {
+		n, _ := r.Read(after, buffer)
+		for i := range n {
+			if !yield(&buffer[i]) {
+				return
+			}
+		}
+		if n < len(buffer) {
+			return
+		}
+	}
+}
+
 // Kept returns all events in the ring, sorted by time, because events of other processes arrive late. It returns nil
 // for a nil ring.
 func (r *Ring) Kept() (all []Event) {

@@ -51,8 +51,6 @@ type Config struct {
 	Reach  []kgo.Opt // the options for connecting to them
 	Faults *fault.Set
 	Tests
-	// CatchUp adds the newest events of brokers in other processes to Events.
-	CatchUp func(context.Context)
 }
 
 // A handler serves the paths below /api/wait.

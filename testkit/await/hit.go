@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/testkit/internal/idle"
 )
 
 // Hit waits until a rule of c.Faults has hit, or has hit already. The rule is given by its text; of
@@ -29,14 +28,14 @@ func (c *Cluster) Hit(ctx context.Context, rule string) error {
 		}
 		hits := c.Faults.Hits(id) // empty if those of other rules have displaced them
 		if len(hits) == 0 || slices.ContainsFunc(hits, func(h fault.Hit) bool { return !h.Failed }) {
-			c.Tests.Journal.update(func(s *steps) { s.hit = stampNow(c.Tests.Events) })
+			c.Tests.Journal.update(func(s *steps) { s.hit = hitStep{stampNow(c.Tests.Events), id} })
 			return nil
 		}
 	}
 }
 
 // endHit records that the last wait of the test is no longer one for a hit.
-func (c *Cluster) endHit() { c.Tests.Journal.update(func(s *steps) { s.hit = idle.Stamp{} }) }
+func (c *Cluster) endHit() { c.Tests.Journal.update(func(s *steps) { s.hit = hitStep{} }) }
 
 // findRule returns the ID of the newest active rule that means the same as text.
 func (c *Cluster) findRule(text string) (id string, err error) {

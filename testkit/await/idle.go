@@ -35,13 +35,15 @@ type Tests struct {
 	Journal *Journal    // may be nil
 	Events  *event.Ring // that of the brokers; nil if they keep none
 	Brokers int         // how many brokers the events can come from, if that may not be all; otherwise 0
+	// CatchUp adds the newest events of brokers in other processes to Events. It may be nil.
+	CatchUp func(context.Context)
 }
 
 func (t *Tests) hasHistory() bool { return t.Journal != nil && t.Events != nil }
 
 var (
 	errNoHistory = badRequestf("the wait until idle needs the events of the broker: use oncelog dev or brokertest, " +
-		"without oncelog.events=0. With other brokers, wait for each group and topic by name")
+		"and do not set oncelog.events. With other brokers, wait for each group and topic by name")
 	errOtherBrokers = badRequestf("the wait until idle needs the events of all brokers, but this console has only those of its own: " +
 		"use oncelog dev --brokers, or wait for each group and topic by name")
 )
@@ -204,8 +206,8 @@ func (c *Cluster) noteLateWrite(ctx context.Context) {
 		return
 	}
 	s := c.newSurvey(ctx)
-	last, first := s.steps.idle, s.Past.First
-	if first.At == 0 && !s.Past.Began.After(last.Stamp) {
+	last, first := s.steps.idle, &s.Past.First
+	if first.IsZero() && !s.Past.Began.After(last.Stamp) {
 		return
 	}
 	c.Tests.Journal.update(func(steps *steps) { steps.idle.checked = steps.idle.checked || steps.idle.Stamp == last.Stamp })

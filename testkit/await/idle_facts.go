@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,10 +27,9 @@ import (
 type survey struct {
 	*Cluster
 	idle.Facts
-	admin  *kadm.Client
-	steps  steps
-	events []event.Event
-	only   map[string]bool // the topics to look at; nil for all
+	admin *kadm.Client
+	steps steps
+	only  map[string]bool // the topics to look at; nil for all
 
 	topics       kadm.TopicDetails // those of the work
 	starts, ends kadm.ListedOffsets
@@ -39,7 +37,6 @@ type survey struct {
 	committed    kadm.FetchOffsetsResponses
 	partitions   map[progress.Place]*idle.Partition // those with records
 	readings     map[string]*progress.Reading       // of the groups that may be behind
-	history      func() *history.History
 }
 
 // newSurvey returns a survey that has only the facts that need no request.
@@ -53,18 +50,18 @@ func (c *Cluster) newSurvey(ctx context.Context) *survey {
 	}
 	s.Scope, s.Now = idle.NewScope(c.Tests.Quiet, c.Tests.Ignore, endless), time.Now()
 	s.readPast(ctx)
-	s.history = sync.OnceValue(func() *history.History { return historyOfReaders(s.events) })
 	return s
 }
 
 // historyOfReaders returns a history of only those events that package readers needs to find the groups of fetches.
-func historyOfReaders(events []event.Event) *history.History {
+func (s *survey) historyOfReaders() *history.History {
 	var needed []event.Event
-	for i := range events {
-		if kind := events[i].Kind; kind == event.Group || kind == event.Append {
-			needed = append(needed, events[i])
+	for e := range s.Tests.Events.All {
+		if e.Kind == event.Group || e.Kind == event.Append && e.At >= s.Past.Began.At {
+			needed = append(needed, *e)
 		}
 	}
+	slices.SortStableFunc(needed, func(a, b event.Event) int { return cmp.Compare(a.At, b.At) })
 	return history.New(needed)
 }
 
@@ -74,8 +71,10 @@ func (s *survey) readPast(ctx context.Context) {
 	if s.Faults != nil {
 		s.Stalls = commits.Of(s.Faults).Stalls()
 	}
-	s.events = s.Events(ctx)
-	s.Past = idle.PastOf(s.events, s.Scope, s.steps.began, s.steps.idle.Stamp)
+	if s.Tests.CatchUp != nil {
+		s.Tests.CatchUp(ctx)
+	}
+	s.Past = idle.PastOf(s.Tests.Events.All, s.Scope, s.steps.began, s.steps.idle.Stamp)
 	s.Tests.Journal.update(func(steps *steps) {
 		if s.Past.Began.After(steps.began) {
 			steps.began = s.Past.Began
@@ -153,7 +152,7 @@ func (s *survey) readFetches(ctx context.Context) error {
 			s.partitions[progress.Place{Topic: end.Topic, Partition: end.Partition}] = &idle.Partition{Start: start, End: end.Offset}
 		}
 	})
-	return addFetches(ctx, s.Cluster, s.partitions, s.history())
+	return addFetches(ctx, s.Cluster, s.partitions, s.historyOfReaders())
 }
 
 // addFetches adds the history of fetches to each of the partitions.

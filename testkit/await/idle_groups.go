@@ -12,7 +12,6 @@ import (
 	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/idle"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
@@ -141,7 +140,7 @@ func (g *surveyedGroup) addPartition(ctx context.Context, r *progress.Reading, p
 			return err
 		}
 		if 0 <= offset && offset < gap.End {
-			g.Skip = &idle.Skip{Place: p, Gap: gap, Offset: offset, Advice: g.skipAdvice(gap)}
+			g.Skip = &idle.Skip{Place: p, Gap: gap, Offset: offset, Advice: g.skipAdvice(ctx, gap)}
 		}
 	}
 	if isUnread {
@@ -167,7 +166,7 @@ func hasRecordBeyond(ctx context.Context, r *progress.Reading, p progress.Place,
 	return next >= 0, err
 }
 
-func (g *surveyedGroup) skipAdvice(gap idle.Gap) string {
+func (g *surveyedGroup) skipAdvice(ctx context.Context, gap idle.Gap) string {
 	const orWait = ", or wait until idle before the first send"
 	switch {
 	case !gap.FollowsReset():
@@ -175,7 +174,7 @@ func (g *surveyedGroup) skipAdvice(gap idle.Gap) string {
 	case gap.After.Share:
 		return "Set share.auto.offset.reset=earliest before the group starts" + orWait
 	}
-	advice := "If it needs that record, " + history.New(g.events).Libraries().OfClient(gap.After.Client).Reword(library.SetEarliest)
+	advice := "If it needs that record, " + g.history(ctx).Libraries().OfClient(gap.After.Client).Reword(library.SetEarliest)
 	if gap.WasSent {
 		return advice
 	}

@@ -23,7 +23,12 @@ type steps struct {
 	began  idle.Stamp           // the last clear, reset or fixture that is known
 	inputs map[string]inputStep // by topic
 	idle   idleStep
-	hit    idle.Stamp // when the last wait ended, if it was one for a hit
+	hit    hitStep // zero unless the last wait was one for a hit
+}
+
+type hitStep struct {
+	idle.Stamp
+	rule string // its ID
 }
 
 type inputStep struct {

@@ -4,7 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/testkit/internal/idle"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
@@ -15,7 +18,8 @@ import (
 func (c *Cluster) settle(ctx context.Context) error {
 	s := c.newSurvey(ctx)
 	isUnchanged := func(since idle.Stamp) bool { return since.At != 0 && !s.Past.Last.After(since) }
-	if hit := s.steps.hit; isUnchanged(hit) || hit.At != 0 && s.OpenStall() != nil || isUnchanged(s.steps.idle.Stamp) {
+	isOfHit := func(stall commits.Stalled) bool { return stall.Ended.IsZero() && stall.Rule.ID == s.steps.hit.rule }
+	if isUnchanged(s.steps.hit.Stamp) || slices.ContainsFunc(s.Stalls, isOfHit) || isUnchanged(s.steps.idle.Stamp) {
 		return nil
 	}
 	rules := c.rules()
@@ -39,13 +43,14 @@ func isInEffect(r fault.Standing) bool {
 func (c *Cluster) noteBehind(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*stallTime)
 	defer cancel()
-	var s *survey
-	group, p, found := "", progress.Place{}, true
-	for try := 0; found && try < 2 && (try == 0 || sleep.For(ctx, inputTime)); try++ {
-		s = c.newSurvey(ctx)
-		group, p, found = s.findBehind(ctx)
+	if active, _ := kadm.NewClient(c.Client).ListGroups(ctx, progress.Stable); len(active) == 0 { // see findBehind about errors
+		return
 	}
-	if found {
+	if _, _, found := c.newSurvey(ctx).findBehind(ctx); !found || !sleep.For(ctx, inputTime) {
+		return
+	}
+	s := c.newSurvey(ctx)
+	if group, p, found := s.findBehind(ctx); found {
 		c.notef("group %s has not committed all that clients have written to %s, so the read can lack results. Wait until idle before it. %s",
 			group, p.Topic, s.IgnoreAdvice(group))
 	}

@@ -63,6 +63,11 @@ func TestAReadLooksAtTheLogDuringAFault(t *testing.T) {
 		p.start(worker{work: 3 * sec})
 		time.Sleep(sec)
 		p.read(2) // after the restart, it waits again
+		p.server.Fault(p, "lose-response api=Produce topic=dead then=hang")
+		p.start(careless.with(func(w *worker) { w.group, w.to, w.relay = "audit", "dead", time.Millisecond }))
+		if records, err := p.server.Records(p.ctx, "dead", 2); len(records) != 3 || err != nil {
+			t.Errorf("after the hit of another rule, the read found %d records, %v; want 3", len(records), err)
+		}
 	})
 }
 

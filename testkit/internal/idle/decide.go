@@ -88,21 +88,14 @@ func (g Gap) cause() string {
 	return fmt.Sprintf("it went on at offset %d, and was never sent that record", g.After.First)
 }
 
-// OpenStall returns the oldest request that is still stalled, or nil.
-func (f *Facts) OpenStall() *commits.Stalled {
-	for i, s := range f.Stalls {
-		if s.Ended.IsZero() && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics) {
-			return &f.Stalls[i]
-		}
-	}
-	return nil
-}
-
 func stalled(f *Facts) *Obstacle {
-	s := f.OpenStall()
-	if s == nil {
+	i := slices.IndexFunc(f.Stalls, func(s commits.Stalled) bool {
+		return s.Ended.IsZero() && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics)
+	})
+	if i < 0 {
 		return nil
 	}
+	s := f.Stalls[i]
 	return &Obstacle{
 		Text:   fmt.Sprintf("rule %s (%s) has hit a %s request of client %s, which is still open", s.Rule.ID, s.Rule.Act, s.API.Name(), s.Client),
 		Advice: []string{"Give the client a shorter timeout than the wait, or end the fault first"},
@@ -112,7 +105,7 @@ func stalled(f *Facts) *Obstacle {
 // retrying allows for the backoff of a client that a rule has hit.
 func retrying(f *Facts) *Obstacle {
 	o := new(Obstacle)
-	if hit := f.Past.LastHit; hit.event != nil {
+	if hit := &f.Past.LastHit; !hit.IsZero() {
 		o.Text, o.Until = hit.String(), hit.Time()
 	}
 	for _, s := range f.Stalls {
@@ -236,7 +229,7 @@ func busy(f *Facts, from time.Time) *Obstacle {
 	o := &Obstacle{Until: from.Add(f.Quiet)}
 	o.Text = fmt.Sprintf("the quiet period of %s is not over", diagnosis.Seconds(f.Quiet))
 	o.Advice = []string{"Allow a longer timeout"}
-	if last := f.Past.Last; last.event != nil && !last.Time().Before(from) {
+	if last := &f.Past.Last; !last.IsZero() && !last.Time().Before(from) {
 		o.Text += fmt.Sprintf(": %s %s ago", last, f.since(last.Time()))
 		if o.Until = last.Time().Add(f.Quiet); last.Name() != "" {
 			o.Advice = []string{"If the work is not done yet, allow a longer timeout", f.IgnoreAdvice(last.Name())}

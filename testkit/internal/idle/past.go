@@ -3,6 +3,7 @@ package idle
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"math"
 	"strings"
 
@@ -16,12 +17,15 @@ import (
 // An Activity is an event that begins the quiet period again. The zero value is before all others.
 type Activity struct {
 	Stamp
-	event *event.Event
+	event event.Event
 }
 
+// IsZero reports whether a is no activity.
+func (a *Activity) IsZero() bool { return a.N == 0 }
+
 // String returns what has happened, as a clause.
-func (a Activity) String() string {
-	switch e := a.event; e.Kind {
+func (a *Activity) String() string {
+	switch e := &a.event; e.Kind {
 	case event.Append:
 		return fmt.Sprintf("client %s wrote to %s", e.Client, e.Topic)
 	case event.Commit, event.Delivery:
@@ -35,7 +39,7 @@ func (a Activity) String() string {
 }
 
 // Name returns the group or topic that a test could ignore to leave out a, or "".
-func (a Activity) Name() string {
+func (a *Activity) Name() string {
 	if a.event.Kind == event.Fault {
 		return ""
 	}
@@ -43,12 +47,14 @@ func (a Activity) Name() string {
 }
 
 // WrittenTopic returns the topic if a is a write of a client other than the test's send, and otherwise "".
-func (a Activity) WrittenTopic() string {
-	if a.event == nil || a.event.Kind != event.Append || strings.HasPrefix(a.event.Client, fixture.SendClientPrefix) {
+func (a *Activity) WrittenTopic() string {
+	if a.event.Kind != event.Append || isSend(&a.event) {
 		return ""
 	}
 	return a.event.Topic
 }
+
+func isSend(e *event.Event) bool { return strings.HasPrefix(e.Client, fixture.SendClientPrefix) }
 
 // A Past holds what the events show. Its maps cover the time since Began.
 type Past struct {
@@ -65,7 +71,6 @@ type Past struct {
 	scope        *Scope
 	offsets      map[groupPlace]int64 // the newest committed ones
 	transactions map[string]bool      // the transactional IDs whose present transaction is part of the work
-	hadRequests  bool                 // the events reach back before Began
 }
 
 // A GroupPast holds what the events show of a group.
@@ -81,47 +86,56 @@ type groupPlace struct {
 	progress.Place
 }
 
-// PastOf summarizes events, which are sorted by time. began is the last known start of a test, which the events may have lost.
-func PastOf(events []event.Event, scope *Scope, began, mark Stamp) *Past {
+// PastOf summarizes events, in which those of each broker are in their order. began is the last known start of a test, which the
+// events may have lost.
+func PastOf(events iter.Seq[*event.Event], scope *Scope, began, mark Stamp) *Past {
 	p := &Past{
-		Began: LastClear(events, began), FirstRecord: math.MaxInt64, Groups: map[string]*GroupPast{}, Written: map[progress.Place]int64{},
+		Began: lastClear(events, began), FirstRecord: math.MaxInt64, Groups: map[string]*GroupPast{}, Written: map[progress.Place]int64{},
 		scope: scope, offsets: map[groupPlace]int64{}, transactions: map[string]bool{},
 	}
-	for i := range events {
-		e := &events[i]
+	hadRequests := false // the events reach back before the test
+	for e := range events {
 		isOfTest := stampOf(e).After(p.Began)
-		p.hadRequests = p.hadRequests || !isOfTest && (e.Kind == event.Request || e.Kind == event.Append)
+		hadRequests = hadRequests || !isOfTest && (e.Kind == event.Request || e.Kind == event.Append)
 		if !p.isActivity(e) {
 			continue
 		}
-		if p.Last = (Activity{stampOf(e), e}); e.Kind == event.Fault {
-			p.LastHit = p.Last
-		}
-		if p.First.event == nil && p.Last.After(mark) && !p.Began.After(mark) {
-			p.First = p.Last
-		}
-		if e.Kind == event.Group && (e.Action == event.Leave || e.Action == event.Expire) {
-			g := p.group(e.Group)
-			g.Removed, g.Expired = e.At, e.Action == event.Expire
-		}
-		if isOfTest {
-			p.add(e)
+		if p.addAny(e, mark); isOfTest {
+			p.addOfTest(e)
 		}
 	}
-	if !p.hadRequests && p.FirstRecord != math.MaxInt64 { // earlier records may be missing
+	if !hadRequests && p.FirstRecord != math.MaxInt64 { // earlier records may be missing
 		p.FirstRecord = p.Began.At
 	}
 	return p
 }
 
-// LastClear returns the stamp of the last clear or reset in events, or known if that is later.
-func LastClear(events []event.Event, known Stamp) Stamp {
-	for i := range events {
-		if e := &events[i]; e.Kind == event.Broker && (e.State == "clear" || e.State == "reset") && stampOf(e).After(known) {
+// lastClear returns the stamp of the last clear or reset in events, or known if that is later.
+func lastClear(events iter.Seq[*event.Event], known Stamp) Stamp {
+	for e := range events {
+		if e.Kind == event.Broker && (e.State == "clear" || e.State == "reset") && stampOf(e).After(known) {
 			known = stampOf(e)
 		}
 	}
 	return known
+}
+
+// addAny records an activity, which can be older than the test.
+func (p *Past) addAny(e *event.Event, mark Stamp) {
+	at := stampOf(e)
+	if at.After(p.Last.Stamp) {
+		p.Last = Activity{at, *e}
+	}
+	if e.Kind == event.Fault && at.After(p.LastHit.Stamp) {
+		p.LastHit = Activity{at, *e}
+	}
+	if isFirst := p.First.IsZero() || p.First.After(at); isFirst && at.After(mark) && !p.Began.After(mark) {
+		p.First = Activity{at, *e}
+	}
+	if e.Kind == event.Group && (e.Action == event.Leave || e.Action == event.Expire) {
+		g := p.group(e.Group)
+		g.Removed, g.Expired = e.At, e.Action == event.Expire
+	}
 }
 
 // isActivity reports whether e is part of the work. It must see all events, in their order.
@@ -147,12 +161,12 @@ func (p *Past) isActivity(e *event.Event) (is bool) {
 	return is
 }
 
-// add records the newest activity, e, which belongs to the test.
-func (p *Past) add(e *event.Event) {
+// addOfTest records an activity of the test.
+func (p *Past) addOfTest(e *event.Event) {
 	switch e.Kind {
 	case event.Append:
 		p.FirstRecord = min(p.FirstRecord, e.At)
-		if p.Last.WrittenTopic() != "" {
+		if !isSend(e) {
 			p.Written[progress.Place{Topic: e.Topic, Partition: e.Partition}] = e.LastOffset
 		}
 	case event.Group:

@@ -81,8 +81,8 @@ func (c *Cluster) waitHandler() http.Handler {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		})
 	}
-	tests := await.Tests{IdleSettings: settings, Journal: &c.steps, Events: c.Events, Brokers: len(c.Nodes)}
-	return await.Handler(await.Config{Reach: c.clientOptions(), Faults: &c.rules, Tests: tests, CatchUp: c.catchUp})
+	tests := await.Tests{IdleSettings: settings, Journal: &c.steps, Events: c.Events, Brokers: len(c.Nodes), CatchUp: c.catchUp}
+	return await.Handler(await.Config{Reach: c.clientOptions(), Faults: &c.rules, Tests: tests})
 }
 
 // consoleNodes returns the brokers as the console shows them.
