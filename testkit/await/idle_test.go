@@ -420,6 +420,23 @@ func TestARecordIsDeliveredAgain(t *testing.T) {
 	}
 }
 
+func TestIdleWhileABrokerFails(t *testing.T) {
+	t.Parallel()
+	for _, rule := range []string{"kill node=2", "kill node=3 for=3s", "kill api=OffsetCommit at=response for=3s", "pause node=2 for=20s"} {
+		inPlantOf(t, 3, "", func(p *plant) {
+			p.start(firstStage)
+			p.start(secondStage.with(func(w *worker) { w.work = 3 * sec }))
+			p.idle()
+			p.server.Fault(p, rule)
+			p.send("tea")
+			p.idle()
+			if got := p.count("receipts"); got == 0 {
+				p.Errorf("%s: the wait has ended before the receipt", rule)
+			}
+		})
+	}
+}
+
 func TestALateWriteGetsANote(t *testing.T) {
 	t.Parallel()
 	inPlant(t, "", func(p *plant) {

@@ -30,6 +30,10 @@ type plant struct {
 
 // inPlant runs test on a broker with the settings, which are pairs such as "a=1 b=2".
 func inPlant(t *testing.T, settings string, test func(*plant)) {
+	inPlantOf(t, 1, settings, test)
+}
+
+func inPlantOf(t *testing.T, brokers int, settings string, test func(*plant)) {
 	synctest.Test(t, func(t *testing.T) {
 		options := brokertest.Options{Logger: slog.New(slog.DiscardHandler), Properties: map[string]string{}}
 		for pair := range strings.FieldsSeq(settings) {
@@ -41,7 +45,11 @@ func inPlant(t *testing.T, settings string, test func(*plant)) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		p := &plant{notes: &notebook{T: t}, ctx: ctx}
-		p.stage = newStage(t, brokertest.Start(p.notes, options))
+		if brokers == 1 {
+			p.stage = newStage(t, brokertest.Start(p.notes, options))
+		} else {
+			p.stage = newStage(t, brokertest.StartCluster(p.notes, brokers, options).Servers[0])
+		}
 		defer p.running.Wait()
 		defer cancel()
 		test(p)

@@ -61,6 +61,9 @@ func TestWaitAndSave(t *testing.T) {
 				{"reset --fixture=", cli.ExitUsage, "--fixture needs the name of a file"},
 				{"reset --fixture " + empty, cli.ExitUsage, "nothing was deleted: the fixture has no topics and no records"},
 				{"save", cli.ExitOK, `"value":{"amount":5}`},
+				{"wait idle --timeout 3s", cli.ExitFailed, "no group has read orders"},
+				{"consume orders --group audit --exit-at-end", cli.ExitOK, "two"},
+				{"wait idle", cli.ExitOK, ""},
 			} {
 				fields, address := strings.Fields(step.args), p.Bootstrap
 				if fields[0] == "reset" {
