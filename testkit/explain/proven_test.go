@@ -1,12 +1,14 @@
 package explain_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -162,4 +164,23 @@ func TestAProvenRejectionStandsAboveTheAccount(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARepeatNamesTheRuleThatHasRemovedTheMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.writeOne()
+		c := s.consume("g", "c")
+		s.servers[0].Fault(t, "error api=OffsetCommit group=g idle=any code=UNKNOWN_MEMBER_ID")
+		if err := c.commit(); !errors.Is(err, kerr.UnknownMemberID) {
+			t.Fatalf("the commit ends with %v", err)
+		}
+		time.Sleep(10 * time.Second)
+		_, text := s.summary(s.ring.Kept(), 5)
+		for _, text := range []string{text, s.brief()} {
+			wantPhrases(t, text, "was sent to group g again", "a fault rule removed c from the group")
+			wantNone(t, text, "after a delivery", "max.poll.interval.ms")
+		}
+		wantOnlyTheAccount(t, s.brief())
+	})
 }

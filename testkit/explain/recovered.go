@@ -55,7 +55,7 @@ func (a *Audit) recovered(r *history.Rejection) bool {
 // leaveWindow is how far from the leave of a member, in nanoseconds, the broker can respond to its last request.
 const leaveWindow = int64(5 * time.Second)
 
-// followsLeave reports whether r has only ended the rebalance of a member that was being closed.
+// followsLeave reports whether r has only ended the rebalance of a member that was being closed, or that a rule has removed.
 func (a *Audit) followsLeave(r *history.Rejection) bool {
 	isJoining := r.API == kmsg.JoinGroup.Int16() || r.API == kmsg.SyncGroup.Int16()
 	if !isJoining || r.Err() != kerr.UnknownMemberID {
@@ -63,6 +63,7 @@ func (a *Audit) followsLeave(r *history.Rejection) bool {
 	}
 	removals := history.During(a.history.Group(r.Group).Removals, r.At-leaveWindow, r.At+leaveWindow)
 	return slices.ContainsFunc(removals, func(e *history.Event) bool {
-		return e.Member == r.Member && e.Client == r.Client && readers.EndingOf(a.history, e).Kind == readers.CleanStop
+		isOwn, kind := e.Member == r.Member && e.Client == r.Client, readers.EndingOf(a.history, e).Kind
+		return isOwn && (kind == readers.CleanStop || kind == readers.Dismissed)
 	})
 }

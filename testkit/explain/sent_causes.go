@@ -194,6 +194,9 @@ func (p *readership) whyNotCommitted(f readers.Finding) (why reason, found bool)
 		return why, false
 	}
 	text := fmt.Sprintf("the commit of %s was rejected with %s", clientOf(f.Before), rejected.CodeName())
+	if f.Ending().Kind == readers.Dismissed {
+		text = fmt.Sprintf("a fault rule removed %s from the group, and its commit was rejected with %s", clientOf(f.Before), rejected.CodeName())
+	}
 	return reason{CommitFailed, text, safeToRepeat, evidence{rejected.Event}}, true
 }
 
@@ -257,7 +260,7 @@ func (p *readership) whyResumed(f readers.Finding) reason {
 	}
 	ending := f.Ending()
 	switch removed := ending.Removal; {
-	case removed != nil && p.history.DismissalOf(removed) != nil:
+	case ending.Kind == readers.Dismissed:
 		return reason{Rebalanced, "a fault rule removed " + who + " from the group before it committed", safeToRepeat, evidence{removed}}
 	case removed != nil && removed.Action == event.Leave:
 		do := safeToRepeat

@@ -107,9 +107,6 @@ func (p *period) stateText(m Member) string {
 }
 
 func (p *period) endingText(e readers.Ending) string {
-	if e.Removal != nil && p.History.DismissalOf(e.Removal) != nil {
-		return "got UNKNOWN_MEMBER_ID from a fault rule"
-	}
 	hasOnlyClosed := e.Removal == nil && (e.Kind == readers.CleanStop || e.Kind == readers.Disconnected)
 	if hasOnlyClosed && (e.MayHaveLeft || p.Partial) {
 		return mayHaveLeft
@@ -122,6 +119,8 @@ func (p *period) endingText(e readers.Ending) string {
 		return "closed without leaving"
 	case readers.Disconnected:
 		return "disconnected without leaving"
+	case readers.Dismissed:
+		return "got UNKNOWN_MEMBER_ID from a fault rule"
 	case readers.TimedOut:
 		return "timed out"
 	case readers.TooSlow:

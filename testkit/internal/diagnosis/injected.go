@@ -170,6 +170,9 @@ func (f *facts) failureOf(p progress.Place, r, next *readers.Range) Failure {
 	if kept := f.faultOfResponse(p, r, r.First, until); kept != nil && isLost(kept) {
 		return Failure{} // the program has not got the record
 	}
+	if failure.Cause == injected {
+		return failure
+	}
 	hit := f.faultOf(r.Client, r.SentAt(r.First).From, until)
 	if failure.Cause == tooSlow {
 		hit = GroupBlocker(f.history, failure.Evidence)

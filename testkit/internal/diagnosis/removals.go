@@ -70,6 +70,9 @@ func (f *facts) removalFailure(r *readers.Range, ending readers.Ending) Failure 
 	switch ending.Kind {
 	case readers.TooSlow:
 		return SlowFailure(removal, sent)
+	case readers.Dismissed:
+		hit := f.history.DismissalOf(removal)
+		return Failure{injected, fmt.Sprintf("fault rule %s removed %s from the group", hit.Rule, removal.Who()), "", hit}
 	case readers.TimedOut:
 		return Failure{tooSlow, removalText(removal, sent) + stayedConnected, f.stayInGroup(removal), removal}
 	}

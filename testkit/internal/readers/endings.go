@@ -28,6 +28,7 @@ const (
 	Disconnected                   // as in a crash. Without fetch sessions, the clean stop of a consumer that never leaves looks the same.
 	TimedOut                       // the group has removed it, but it stayed connected
 	TooSlow                        // it has left with a poll timeout, or has left without a sign of work and stayed connected
+	Dismissed                      // a fault rule has removed it from the group
 	Rebalanced                     // it was assigned the partition anew, or another member was
 	Sought                         // it went on at another offset
 	Refetched                      // it repeated its last fetch on a new connection, so it may not have got the response
@@ -36,7 +37,7 @@ const (
 
 var endingNames = [...]string{
 	Running: "running", CleanStop: "clean stop", Disconnected: "disconnected", TimedOut: "timed out", TooSlow: "too slow",
-	Rebalanced: "rebalanced", Sought: "sought", Refetched: "refetched", Replaced: "replaced",
+	Dismissed: "dismissed", Rebalanced: "rebalanced", Sought: "sought", Refetched: "refetched", Replaced: "replaced",
 }
 
 func (k EndingKind) String() string { return endingNames[k] }
@@ -82,7 +83,7 @@ func EndingOf(h *history.History, removal *history.Event) Ending {
 	if removal.Action == event.Expire {
 		return Ending{Kind: TimedOut, Removal: removal}
 	}
-	return Ending{Kind: kindOfLeave(h.Group(removal.Group), removal, conduct{}), Removal: removal}
+	return Ending{Kind: kindOfLeave(h, removal, conduct{}), Removal: removal}
 }
 
 // conduct holds what the fetches show of a member around its removal.
@@ -91,11 +92,14 @@ type conduct struct {
 	stayedConnected bool
 }
 
-// kindOfLeave distinguishes a program that stops from a client that leaves because its program does not poll.
+// kindOfLeave distinguishes a program that stops, a client that leaves because its program does not poll, and a rule that leaves
+// in the member's name.
 //
 // A slow member that has just committed looks like one that has stopped cleanly.
-func kindOfLeave(g *history.Group, leave *history.Event, c conduct) EndingKind {
-	switch {
+func kindOfLeave(h *history.History, leave *history.Event, c conduct) EndingKind {
+	switch g := h.Group(leave.Group); {
+	case h.DismissalOf(leave) != nil:
+		return Dismissed
 	case ReportsPollTimeout(leave.Event):
 		return TooSlow
 	case c.hadJustBegun, hadJustCommitted(g, leave):
@@ -216,7 +220,7 @@ func (r *Range) kindOfRemoval(removal *history.Event, after aftermath) EndingKin
 	stayedConnected := after.isReused || staysOpen(r.Closed)
 	switch {
 	case removal.Action == event.Leave:
-		return kindOfLeave(after.group, removal, conduct{removal.At-r.Origin().Began.At < closeTime, stayedConnected})
+		return kindOfLeave(after.history, removal, conduct{removal.At-r.Origin().Began.At < closeTime, stayedConnected})
 	case r.WasShutDown() && r.Closed <= removal.At: // static members and Kafka Streams do not leave when they are closed
 		return CleanStop
 	case removal.Action != event.Expire:

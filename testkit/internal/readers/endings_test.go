@@ -120,6 +120,10 @@ var endings = map[string]struct {
 	"it commits, leaves and stays":      {func(s *story) { s.commit(6.9, "a1", 3); s.remove(7, event.Leave) }, "clean stop, leave"},
 	"it has committed long before":      {func(s *story) { s.commit(2, "a1", 3); s.remove(7, event.Leave) }, "too slow, leave"},
 	"another member has just committed": {func(s *story) { s.commit(6.9, "a2", 3); s.remove(7, event.Leave) }, "too slow, leave"},
+	"a rule removes it": {func(s *story) {
+		s.remove(7, event.Leave)
+		s.event(7.01, event.Fault, "a1").Code = kerr.UnknownMemberID.Code
+	}, "dismissed, leave"},
 	"a timer repeats its offset": {func(s *story) {
 		s.commit(2, "a1", 3)
 		s.commit(6.9, "a1", 3)
@@ -241,6 +245,7 @@ func TestEndingsFromTheEventsAlone(t *testing.T) {
 		"it leaves and commits later":       TooSlow,
 		"its last commit crosses its leave": CleanStop,
 		"it is killed and expires":          TimedOut,
+		"a rule removes it":                 Dismissed,
 	} {
 		s := newStory()
 		endings[name].play(s)
