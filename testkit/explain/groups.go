@@ -167,7 +167,7 @@ func (s *Summary) addGroup(d *diagnosis.Diagnosis, q Query) {
 // showsLateStart reports whether an entry already says that the group began behind the records.
 func (s *Summary) showsLateStart(group string) bool {
 	return slices.ContainsFunc(s.Entries, func(entry []Explanation) bool {
-		return entry[0].Cause == BeganLater && entry[0].Range.Group == group
+		return (entry[0].Cause == BeganLater || entry[0].Cause == BeganAgain) && entry[0].Range.Group == group
 	})
 }
 

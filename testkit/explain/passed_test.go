@@ -71,6 +71,10 @@ func TestWhichRecordsArePassedWithoutACommit(t *testing.T) {
 					}
 					wantNone(t, text, "ever sent", "stuck")
 				}
+				isAdvised := c.isPassed && !strings.Contains(name, "deleted")
+				if above, _, _ := strings.Cut(s.brief(), "During this test:"); strings.Contains(above, "earliest") != isAdvised {
+					t.Errorf("want the advice earliest above the account: %t, got:\n%s", isAdvised, s.brief())
+				}
 			})
 		})
 	}

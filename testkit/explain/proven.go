@@ -34,7 +34,7 @@ func (x *Explanation) isProven() bool {
 	case Equal:
 		return x.mayBeDuplicate()
 	case Skipped:
-		return x.Cause == DeletedUnread || x.Cause == BehindAtClear
+		return x.Cause == DeletedUnread || x.Cause == BehindAtClear || x.Range.precedesCommits
 	case Redelivered: // correct consumers get records again too, after a kill, a rebalance or a seek
 		ending := x.Range.ending
 		return ending.Kind == readers.TooSlow && (x.Cause == CommitFailed || readers.ReportsPollTimeout(ending.Removal.Event))

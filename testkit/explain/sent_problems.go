@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -50,7 +51,8 @@ type Range struct {
 	subject event.Event    // its time and names, for sorting and filters
 	from    *candidate     // nil for a stuck group and a partial transaction
 
-	wasCommitted bool // the group had committed past First before it was sent that record again
+	wasCommitted    bool // the group had committed past First before it was sent that record again
+	precedesCommits bool // the group has passed the records because its consumer was replaced before its first commit
 }
 
 // start returns a phrase such as "offset 3 of orders-0".
@@ -275,6 +277,15 @@ func (p *readership) passedBy(reader *readers.Reader) (found []readers.Finding) 
 	return found
 }
 
+// precedesCommits reports whether the group had never committed when it passed the records of f, which still existed. A correct
+// program passes records too if its offsets are deleted, or expire.
+func (p *readership) precedesCommits(f readers.Finding) bool {
+	isKnown := p.history.CoversChangesSince(time.Unix(0, f.Before.Began.At))
+	hadOffset := f.Before.LookedUp && f.Before.GroupOffset >= 0
+	hasCommitted := p.anyCommit(f.After.Group, 0, f.After.Began.At, func(*history.Commit) bool { return true })
+	return isKnown && !hadOffset && !hasCommitted && f.First >= f.After.LogStart
+}
+
 // passedAt returns the finding of passedBy that contains an offset, if there is one.
 func (p *readership) passedAt(reader *readers.Reader, offset int64) (readers.Finding, bool) {
 	for _, f := range p.passedBy(reader) {
@@ -362,7 +373,9 @@ func (c *candidate) explain() Explanation {
 		r.title = fmt.Sprintf("%s covered by two committed transactions of %s", subject, nameOf(c.reader))
 	case Skipped:
 		r.title = fmt.Sprintf("%s sent to %s, but passed without a commit", subject, nameOf(c.reader))
-		if why.cause != BeganAgain {
+		if why.cause == BeganAgain {
+			r.precedesCommits = c.in.precedesCommits(c.Finding)
+		} else {
 			why = c.in.whySkipped(c.Finding)
 			r.title, r.Text = fmt.Sprintf("%s never sent to %s", subject, nameOf(c.reader)), why.text
 		}

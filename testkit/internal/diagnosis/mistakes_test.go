@@ -1,6 +1,7 @@
 package diagnosis_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -128,4 +129,39 @@ func TestAMemberThatHasNotCommittedSinceIsNotOneShort(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		s.want("was sent offset 9", "!fetched from", "!plus 1")
 	})
+}
+
+func TestOneShortIsNotAdvisedWhileAnotherPartitionIsUnread(t *testing.T) {
+	for other, want := range map[int64]string{3: "!plus 1", 8: "plus 1", 9: "plus 1"} {
+		withEvents(t, fmt.Sprint("the other offset is ", other), func(s stage) {
+			s.fill("wide", 2)
+			c := s.join("classic", "worker", kgo.ConsumeTopics("wide"))
+			c.PollFetches(s.Context())
+			time.Sleep(time.Second)
+			s.must(c.CommitRecords(s.Context(), &kgo.Record{Topic: "wide", Offset: 7}, &kgo.Record{Topic: "wide", Partition: 1, Offset: other - 1}))
+			s.wantTimeout("wide", "was sent offset 8 of wide-0", want)
+		})
+	}
+}
+
+func TestRecordsThatANewConsumerPassesAreNoMatterOfCommits(t *testing.T) {
+	atEnd := kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())
+	for name, c := range map[string]struct {
+		next []kgo.Opt
+		want []string
+	}{
+		"latest":   {[]kgo.Opt{atEnd}, []string{"began at offset 10, behind records that an earlier consumer", "earliest", "!check that it commits"}},
+		"earliest": {nil, []string{"!began at offset", "!earliest", "check that it commits"}},
+	} {
+		withEvents(t, name, func(s stage) {
+			first := s.join("classic", "worker", atEnd)
+			s.must(s.tool.ProduceSync(s.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			first.PollFetches(s.Context())
+			first.Close()
+			if next := s.join("classic", "worker", c.next...); c.next == nil {
+				next.PollFetches(s.Context())
+			}
+			s.wantTimeout("orders", c.want...)
+		})
+	}
 }

@@ -58,12 +58,12 @@ func (d deliveries) startWithoutOffset() *readers.Range {
 // sees auto.offset.reset, so nothing but these fetches can show its effect.
 func beganAtTheEnd(f *facts) finding {
 	for _, p := range slices.SortedFunc(maps.Keys(f.deliveries), progress.Place.Compare) {
-		first := f.deliveries[p].startWithoutOffset()
-		if first == nil || first.First == first.LogStart {
+		offset, behind := f.lateStartIn(p)
+		if behind == "" {
 			continue
 		}
 		found := finding{
-			text: fmt.Sprintf("it had no committed offset for %s, and began at offset %d, behind the records that were there", p, first.First),
+			text: fmt.Sprintf("it had no committed offset for %s, and began at offset %d, behind %s", p, offset, behind),
 			do:   "if it needs them, " + library.SetEarliest,
 		}
 		if _, found.remark = f.committed[p]; found.remark { // the setting has no effect any more
@@ -72,6 +72,24 @@ func beganAtTheEnd(f *facts) finding {
 		return found
 	}
 	return finding{}
+}
+
+// lateStartIn returns the offset of p at which a consumer began without a committed offset, and a phrase for the records that the
+// group has passed that way. The phrase is "" if there are none.
+func (f *facts) lateStartIn(p progress.Place) (offset int64, behind string) {
+	d := f.deliveries[p]
+	if first := d.startWithoutOffset(); first != nil && first.First != first.LogStart {
+		return first.First, "the records that were there"
+	}
+	if _, hasCommitted := f.committed[p]; hasCommitted || !d.complete && len(d.possible) == 0 {
+		return 0, ""
+	}
+	for _, passed := range (&readers.Reader{Ranges: d.ranges, Possible: d.possible}).Passed() {
+		if passed.End > passed.After.LogStart && slices.Contains(f.Unread, p) {
+			return passed.After.First, "records that an earlier consumer was sent, but did not commit"
+		}
+	}
+	return 0, ""
 }
 
 // shareBeganAtTheEnd is beganAtTheEnd for a share group, whose setting the broker does have.
@@ -167,7 +185,7 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		case isLate && standsStill:
 			verb += fetchesNoMore
 		case isLate:
-			found.do = f.commitAdvice(hasCommitted && next == r.End-1 && f.mayHaveCommittedSince(p, r.SentAt(offset).From))
+			found.do = f.commitAdvice(p, hasCommitted && next == r.End-1 && f.mayHaveCommittedSince(p, r.SentAt(offset).From))
 		}
 		found.text = fmt.Sprintf("%s was sent offset %d of %s %s", cmp.Or(r.Client, "a member"), offset, p, f.ago(sent))
 		if f.Type != progress.Share || offset == next { // a share group can be done with later records
@@ -184,7 +202,7 @@ func (f *facts) activityIn(p progress.Place) (found finding) {
 		return f.sharedActivityIn(p)
 	case f.timedOut:
 		if found.text = f.offsetText(p); !hasCommitted {
-			found.do = f.commitAdvice(false)
+			found.do = f.commitAdvice(p, false)
 		}
 	}
 	return found
@@ -214,7 +232,7 @@ func (f *facts) sharedActivityIn(p progress.Place) finding {
 	}
 	found := finding{text: f.offsetText(p)}
 	if sent != 0 && wasSent {
-		found.do = f.commitAdvice(isOneShort)
+		found.do = f.commitAdvice(p, isOneShort)
 	}
 	if found.do == oneShort {
 		found.text += ", which is that of the last record that its client id was sent"
@@ -230,14 +248,25 @@ func (f *facts) offsetText(p progress.Place) string {
 	return "it has committed no offset for " + p.String()
 }
 
-// commitAdvice returns the advice for records that are not committed, or "" if many causes fit. isOneShort says that the
+// commitAdvice returns the advice for records of p that are not committed, or "" if many causes fit. isOneShort says that the
 // committed offset is that of the last record sent.
-func (f *facts) commitAdvice(isOneShort bool) string {
+func (f *facts) commitAdvice(p progress.Place, isOneShort bool) string {
 	switch {
-	case isOneShort && !f.haveAllEnded(): // or else the program may have crashed at that record
+	case isOneShort && !f.haveAllEnded() && !f.hasOtherWork(p): // or else the program may have crashed at that record, or be busy
 		return oneShort
 	case len(f.committed) == 0:
 		return neverCommits
 	}
 	return ""
+}
+
+// hasOtherWork reports whether a partition other than p has records left that a commit of one offset too low does not explain.
+func (f *facts) hasOtherWork(p progress.Place) bool {
+	return slices.ContainsFunc(f.Unread, func(other progress.Place) bool {
+		next, hasCommitted := f.committed[other]
+		d := f.deliveries[other]
+		sent := history.Newest(readers.Containing(slices.Concat(d.ranges, d.possible), next))
+		isOneShort := hasCommitted && next == f.ends[other]-1 && sent != nil && f.mayHaveCommittedSince(other, sent.SentAt(next).From)
+		return other != p && !isOneShort
+	})
 }
