@@ -326,6 +326,30 @@ func TestAMemberIsNoSecondClientAfterARestart(t *testing.T) {
 	})
 }
 
+// Without a commit since the restart, the broker does not know the group of the fetches.
+func TestAGroupIsNotSaidToLackTheRecordsOfItsMemberAfterARestart(t *testing.T) {
+	inClearing(t, 1, nil, func(c clearing) {
+		c.must(c.Servers[0].EnsureTopic(c.Context(), "payments", 1))
+		member := clusterClient(c.T, c.Cluster, kgo.ClientID("app"), kgo.ConsumerGroup("ledger"), kgo.ConsumeTopics("payments"),
+			kgo.DisableAutoCommit(), kgo.FetchMaxWait(500*time.Millisecond))
+		c.write(c.producer, "payments", "before")
+		c.must(member.PollFetches(c.Context()).Err())
+		c.must(c.Kill(1))
+		c.must(c.Start(c.Context(), 1))
+		<-time.After(10 * time.Second)
+
+		test := &explainedTest{TB: c.T, name: c.Name() + "/next"}
+		c.Explain(test)
+		c.write(c.producer, "payments", "after")
+		c.must(member.PollFetches(c.Context()).Err())
+		member.Close()
+		got := test.end(true)
+		if !strings.Contains(got, "was sent 1 record") || !strings.Contains(got, "group ledger") || strings.Contains(got, "was sent no record") {
+			c.Error(got)
+		}
+	})
+}
+
 func TestAProvenProblemDoesNotHideARefusalOfTheRegistry(t *testing.T) {
 	onSharedBroker(t, "a duplicate", func(s *sharedBroker) {
 		s.nextTest()

@@ -64,6 +64,7 @@ func (p *period) activeReaders() (active []*reading) {
 		}
 		if r.group != "" {
 			p.addEndings(r)
+			p.addUnattributed(r, all)
 		}
 		active = append(active, r)
 	}
@@ -85,6 +86,33 @@ func (p *period) mayBeEarlierMember(r *reading, all map[[2]string]*reading) bool
 		}
 	}
 	return false
+}
+
+// addUnattributed marks the topics whose records the group r may have been sent although no range shows it: a client with the id
+// of a member has fetched them, and the history of fetches may have lost the assignment, as after a restart of its broker.
+func (p *period) addUnattributed(r *reading, all map[[2]string]*reading) {
+	for _, other := range all {
+		if other.group != "" || !p.hasClient(r.group, other.client) {
+			continue
+		}
+		for name, d := range other.topics {
+			own := cmp.Or(r.topics[name], new(deliveries))
+			if d.count > 0 && own.count == 0 && p.Sources.Topics[name].Fetches.Missing != "" {
+				own.mayBeMore, r.topics[name] = true, own
+			}
+		}
+	}
+}
+
+// hasClient reports whether a client with this id has changed a group, or committed for it.
+func (p *period) hasClient(group, client string) bool {
+	g := p.History.Group(group)
+	for _, commits := range g.Commits {
+		if slices.ContainsFunc(commits, func(c *history.Commit) bool { return c.Client == client }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(g.Changes, func(e *history.Event) bool { return e.Client == client })
 }
 
 // omitsReader reports whether the scope omits the group of r or, for a client of oncelog's checks without a group, all its topics.
