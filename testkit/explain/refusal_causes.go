@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/shell"
+	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/testkit/internal/history"
@@ -245,16 +246,18 @@ func permission(e *event.Event) (Cause, string) {
 // grant returns advice with the oncelog acl add command that grants the permission missing in e. Clients first need
 // describe to locate a topic or a coordinator, so their real operation often needs another permission.
 func grant(e *event.Event) string {
-	resource, how := e.Resource, "grant the permission: "
+	operation, resource, how := e.Operation, e.Resource, "grant the permission: "
 	var flags []string
-	if e.Operation == "describe" && !strings.HasPrefix(resource, "cluster:") {
+	if operation == "describe" && !strings.HasPrefix(resource, "cluster:") {
 		how = "grant the permission (read and write include it): "
 	}
 	switch {
+	case operation == acl.IdempotentWrite.String(): // it allows no write, and write on any topic replaces it
+		operation, resource, how = "write", "topic:NAME", "grant write on the topic to which the client writes: "
 	case strings.HasPrefix(resource, "cluster:"):
 		resource = "cluster"
 	case strings.HasSuffix(resource, "*"):
 		flags = []string{"--literal"}
 	}
-	return how + "oncelog acl add " + shell.Arguments([]string{strings.TrimPrefix(e.Principal, "User:"), e.Operation, resource}, flags...)
+	return how + "oncelog acl add " + shell.Arguments([]string{strings.TrimPrefix(e.Principal, "User:"), operation, resource}, flags...)
 }

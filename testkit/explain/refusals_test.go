@@ -225,6 +225,8 @@ func TestMissingPermissionNamesItsGrant(t *testing.T) {
 		{"write", "topic:orders", "User:alice", "", "grant the permission: oncelog acl add alice write topic:orders"},
 		{"alter", "cluster:kafka-cluster", "User:alice", "", "grant the permission: oncelog acl add alice alter cluster"},
 		{"read", "group:it's; rm *", "User:CN=a b", "", `grant the permission: oncelog acl add 'CN=a b' read 'group:it'\''s; rm *' --literal`},
+		{"idempotent-write", "cluster:kafka-cluster", "User:alice", "",
+			"grant write on the topic to which the client writes: oncelog acl add alice write topic:NAME"},
 		{"read", "topic:a", "User:alice", "deny", explain.ForbiddenByACL.Do()},
 	} {
 		e := event.Of(event.Refused)

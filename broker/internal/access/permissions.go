@@ -115,6 +115,9 @@ func DescribeDenial(e *event.Event, err error) {
 	}
 	e.Principal, e.Operation, e.Resource = missing.principal, missing.op.String(), missing.of.String()+":"+missing.name
 	e.Reason = fmt.Sprintf("%s needs the permission %s on %s %s", missing.principal, missing.op, missing.of, missing.name)
+	if missing.op == acl.IdempotentWrite { // see RequireProducerID
+		e.Reason = missing.principal + " needs the permission write on a topic, or idempotent-write on the cluster"
+	}
 	if missing.denied {
 		e.State = "deny"
 		e.Reason = fmt.Sprintf("an ACL denies %s the operation %s on %s %s", missing.principal, missing.op, missing.of, missing.name)
