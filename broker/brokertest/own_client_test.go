@@ -434,6 +434,23 @@ func TestAnAbandonedHandshakeIsNoProblem(t *testing.T) {
 	})
 }
 
+func TestAStalledHandshakeIsNoMatterOfCertificates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		test := &explainedTest{TB: t}
+		server := brokertest.Start(test, brokertest.Options{Properties: tlsAndLogin.secure(t).properties})
+		conn, err := server.Dial(t.Context(), "tcp", server.Address())
+		mustSucceed(t, err)
+		defer conn.Close()
+		const handshakeRecord = 22
+		_, err = conn.Write([]byte{handshakeRecord})
+		mustSucceed(t, err)
+		<-time.After(time.Minute)
+		if report := test.end(true); !strings.Contains(report, "the handshake was not complete") || strings.Contains(report, "certificate") {
+			t.Errorf("the report: %s", report)
+		}
+	})
+}
+
 type closedAfterWrite struct{ net.Conn }
 
 func (c closedAfterWrite) Write(b []byte) (int, error) {

@@ -19,6 +19,7 @@ import (
 const (
 	WrongProtocol   = "wrong-protocol"   // the client's security.protocol is not the listener's
 	UntrustedBroker = "untrusted-broker" // the client does not accept the broker's certificate
+	SlowHandshake   = "tls-timeout"      // the TLS handshake took too long
 	Handshake       = "tls-handshake"    // TLS failed for another reason
 	Login           = "login"            // SASL failed
 	NoTokenKeys     = "no-token-keys"    // the broker could not fetch the keys that verify an OAuth token
@@ -30,7 +31,7 @@ const (
 // IsLogin reports whether a failure of this kind concerns TLS or SASL.
 func IsLogin(kind string) bool {
 	switch kind {
-	case WrongProtocol, UntrustedBroker, Handshake, Login, NoTokenKeys:
+	case WrongProtocol, UntrustedBroker, SlowHandshake, Handshake, Login, NoTokenKeys:
 		return true
 	}
 	return false

@@ -40,7 +40,7 @@ const (
 	// the request. RealCode is the actual error if the client received Code instead, as when it is too old to know it. Principal,
 	// Operation and Resource describe a missing permission; State is "deny" if an ACL forbids the operation. Offset is set
 	// for a batch that is stored despite the error. If the client cannot use its connection at all, Action is the reason ("wrong-protocol",
-	// "untrusted-broker", "tls-handshake", "login", "no-token-keys", "version", "too-large" or "too-many"), and State is the listener's
+	// "untrusted-broker", "tls-handshake", "tls-timeout", "login", "no-token-keys", "version", "too-large" or "too-many"), and State is the listener's
 	// security protocol. Code is then -1 if the connection was closed without a response.
 	// For a batch with INVALID_RECORD, State is "compacted"
 	// or "not-compacted", as its topic is, or "large-record" if a record exceeds max.decompressed.message.bytes. If a batch fails while

@@ -59,7 +59,7 @@ var provokedByCases = map[*kerr.Error][]string{
 // failedConnections has the actions of the events about a connection that its client cannot use.
 var failedConnections = []string{
 	connfail.WrongProtocol, connfail.UntrustedBroker, connfail.Handshake, connfail.Login, connfail.Version, connfail.TooLarge,
-	connfail.TooMany,
+	connfail.TooMany, connfail.SlowHandshake,
 }
 
 // isProvoked reports whether the command of e has the problem of e with a healthy broker too. c has seen e.

@@ -222,6 +222,9 @@ var connectionVerdicts = map[string]verdict{
 		text: "the broker cannot get the keys of the identity provider", final: true,
 		do: "check that the broker can reach the URL of these keys. In a Go test, that needs brokertest.Options{TCP: true}",
 	},
+	connfail.SlowHandshake: {
+		text: "the TLS handshake timed out", do: "if the client is only slow, raise oncelog.first.request.max.ms of the broker",
+	},
 	connfail.Handshake: {
 		text: "the TLS handshake failed", final: true,
 		do: "if the broker has ssl.client.auth, give the client a valid certificate that the broker trusts (ssl.keystore.location). " +

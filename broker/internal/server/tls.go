@@ -53,6 +53,7 @@ func (c *conn) identify() error {
 	err := secure.HandshakeContext(c.ctx)
 	if errors.Is(err, os.ErrDeadlineExceeded) && !c.server.closing.Load() {
 		err = fmt.Errorf("the handshake was not complete %v after its first byte", limits.FirstRequestMax)
+		return &connfail.Error{Kind: connfail.SlowHandshake, Mechanism: "TLS", Cause: err}
 	}
 	if err != nil {
 		return raw.Explain(err, c.info.Protocol)
