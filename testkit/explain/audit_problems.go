@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 )
@@ -72,14 +73,7 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 			found = append(found, x)
 		case one.Result != history.Dropped:
 		case one.fate == fateMissing:
-			x := aboutBatch(Lost, NeverArrived, one.Event, one.Event)
-			if one.TransactionalID != "" && !one.hasCommittedEpoch(a.history) {
-				x.Problem, x.Do = Unknown, ifNotRepeated
-			}
-			if a.mayStillRetry(one.Attempt) {
-				x.Do = ifStillRetrying + x.Do
-			}
-			found = append(found, x)
+			found = append(found, a.explainMissing(one))
 		default:
 			x := aboutBatch(Unknown, NeverArrived, one.Event, one.Event)
 			x.Do = "look for the records with oncelog find: the events and the log no longer show whether the client sent them again"
@@ -88,6 +82,40 @@ func (a *Audit) losses(wanted func(*event.Event) bool) (found []Explanation) {
 		listed[records] = listed[records] || len(found) > before
 	}
 	return append(found, a.partials(wanted)...)
+}
+
+// explainMissing explains a batch that was dropped on its way, and whose records no other request has stored.
+func (a *Audit) explainMissing(one *attempt) Explanation {
+	x := aboutBatch(Lost, NeverArrived, one.Event, one.Event)
+	switch {
+	case one.TransactionalID != "" && !one.hasCommittedEpoch(a.history):
+		x.Problem, x.Do = Unknown, ifNotRepeated
+	case one.TransactionalID == "" && a.mayHaveEndedWaiting(one):
+		x.Problem, x.Do, x.onlyDropped = Unknown, "", true
+		return x
+	case one.Action == event.NoResponse:
+		x.Do += ". With acks=0, it cannot notice a loss, so " + library.UseAcksAll
+	}
+	if a.mayStillRetry(one.Attempt) {
+		x.Do = ifStillRetrying + x.Do
+	}
+	return x
+}
+
+// mayHaveEndedWaiting reports whether a rule has left a batch without a response, and nothing shows that its producer went on:
+// neither a later batch with its producer id, nor other records of its connection that were sent again. A program that is killed
+// at that point gets its input again, and may write other records for it.
+func (a *Audit) mayHaveEndedWaiting(one *attempt) bool {
+	conn := one.Connection()
+	hang := history.First(a.history.Hits(), func(hit *history.Hit) bool { return hit.Action == event.Hang && hit.Connection() == conn })
+	if hang == nil {
+		return false
+	}
+	isOwn := func(b *history.Batch) bool { return one.ProducerID >= 0 && b.ProducerID == one.ProducerID }
+	isResent := func(other *attempt) bool { return other.Connection() == conn && other.fate < fateUnknown }
+	isCopied := func(c Copy) bool { return c.evidence == hang.Event }
+	return !slices.ContainsFunc(history.After(a.history.Batches, one.Event), isOwn) &&
+		!slices.ContainsFunc(a.attempts, isResent) && !slices.ContainsFunc(a.Copies, isCopied)
 }
 
 // isMistaken reports whether the broker took the batch for a retry, although it was none.

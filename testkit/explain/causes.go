@@ -247,8 +247,7 @@ var meanings = map[Cause]meaning{
 	LeaderReplaced: {
 		do: library.UseAcksAll + ". The broker then responds only when the in-sync replicas have the records",
 	},
-	NeverArrived: {do: "wait for the result of each send, and handle its error before you commit the input. " +
-		"Let the client retry. With acks=0, it cannot notice a loss, so " + library.UseAcksAll},
+	NeverArrived: {do: "wait for the result of each send, and handle its error before you commit the input. Let the client retry"},
 }
 
 // Do returns the advice for a cause that was found in the history, or "" if there is none.

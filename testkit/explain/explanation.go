@@ -48,6 +48,8 @@ type Explanation struct {
 	copy      *Copy              // of Duplicated and Equal
 	byRule    bool               // a fault rule has caused the rejection
 	mayBeLoss bool               // its records are not known to be stored and committed
+
+	onlyDropped bool // of Unknown: the batch is not stored, but its program may have repeated the work
 }
 
 // A Fact is an event that led to a problem.
@@ -184,6 +186,8 @@ func (x *Explanation) subject() string {
 		return e.String()
 	case x.Cause == NoDeadLetter:
 		return e.Place() + ": " + recordsAt(e, "has no dead letter", "have no dead letters")
+	case x.onlyDropped:
+		return fmt.Sprintf("%s: a write of %s was dropped", e.Place(), e.Who())
 	case x.Problem == Unknown:
 		return fmt.Sprintf("%s: it is not known whether records of %s are stored", e.Place(), e.Who())
 	case x.Problem == Equal:

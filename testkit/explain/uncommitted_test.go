@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/testkit/explain"
 )
@@ -106,4 +108,46 @@ func TestInputThatIsPassedAfterADroppedWriteIsReported(t *testing.T) {
 		p.play("commit")
 		p.finds(mismatch{explain.InputPassed, explain.NoSeekBack, 1, 1})
 	})
+}
+
+// A program that is killed while its write hangs has not committed the input, and may repeat the work with other records.
+func TestWhenADroppedWriteIsALoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		then           string
+		acks           int16
+		goesOn, isLost bool
+	}{
+		"it hangs, and a new producer follows": {"hang", -1, false, false},
+		"it hangs, and its producer goes on":   {"hang", -1, true, true},
+		"its connection is closed":             {"close", -1, true, true},
+		"it has acks=0":                        {"hang", 0, false, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, 1, keepForever)
+				p := s.init("app", "")
+				s.servers[0].Fault(t, "drop api=Produce topic=orders then="+c.then)
+				conn, err := s.servers[0].Dial(t.Context(), "tcp", s.servers[0].Address())
+				s.must(err)
+				request := p.request()
+				request.Version, request.Acks = 9, c.acks
+				_, err = conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("app")).AppendRequest(nil, request, 1))
+				s.must(err)
+				tick()
+				s.must(conn.Close())
+				if !c.goesOn {
+					p = s.init("app", "")
+				}
+				p.value = "has a random id"
+				s.must(s.send(p))
+				_, text := s.summary(s.ring.Kept(), 5)
+				for _, text := range []string{text, s.brief()} {
+					claimsLoss := strings.Contains(text, "are lost") || strings.Contains(text, "wait for the result")
+					if claimsLoss != c.isLost || strings.Contains(text, "acks=0") != (c.acks == 0) || !c.isLost && !strings.Contains(text, "was dropped") {
+						t.Errorf("want a loss: %t, got:\n%s", c.isLost, text)
+					}
+				}
+			})
+		})
+	}
 }
