@@ -132,7 +132,7 @@ func replays(t *testing.T, histories [][]pastHit) (plans []replayed) {
 		for _, h := range hits {
 			act, _, _ := strings.Cut(h.line, " ")
 			hit := map[string]any{"rule": h.id, "line": h.line, "act": act, "added": second(h.added), "at": second(h.at), "lasting": h.ended != 0,
-				"event": map[string]any{"parts": []any{map[string]string{"topic": "orders"}}}}
+				"api": "Fetch", "event": map[string]any{"parts": []any{map[string]string{"topic": "orders"}}}}
 			if h.ended > 0 {
 				hit["ended"] = second(h.ended)
 			}
@@ -166,11 +166,14 @@ func TestACopiedRuleDoesWhatItDid(t *testing.T) {
 		want, note string
 	}{
 		{[]pastHit{{"1", drop, 1, 3, 0}, {"2", drop, 2, 4, 0}}, "drop api=Produce topic=orders + drop api=Produce topic=orders", ""},
-		{[]pastHit{{"1", "bump-epoch txid=page", 1, 1, 0}}, "bump-epoch api=EndTxn", "must use transactions"},
-		{[]pastHit{{"1", "expire txid=lesson-guarantees", 1, 1, 0}}, "expire api=EndTxn", "must use transactions"},
+		{[]pastHit{{"1", "bump-epoch txid=page", 1, 1, 0}}, "bump-epoch api=EndTxn txid=YOUR-TRANSACTIONAL-ID", "must use transactions"},
+		{[]pastHit{{"1", "expire txid=lesson-guarantees", 1, 1, 0}}, "expire api=EndTxn txid=YOUR-TRANSACTIONAL-ID", "Replace YOUR-"},
+		{[]pastHit{{"1", "drop api=EndTxn txid=* times=1", 1, 1, 0}}, "drop api=EndTxn txid=YOUR-TRANSACTIONAL-ID", "Replace YOUR-"},
+		{[]pastHit{{"1", "drop api=Produce,AddOffsetsToTxn times=1", 1, 1, 0}}, "drop api=Produce,AddOffsetsToTxn topic=orders", ""},
 		{[]pastHit{{"1", "expire txid=billing", 1, 1, 0}}, "expire txid=billing api=EndTxn", "must use transactions"},
 		{[]pastHit{{"1", `drop api=Produce client="page producer" pid=7 times=5`, 1, 2, 0}}, "drop api=Produce topic=orders", ""},
-		{[]pastHit{{"1", `drop client="page \"x\" 2" times=all`, 1, 2, 0}, {"1", "drop", 1, 3, 0}}, `drop client="page \"x\" 2" times=2`, ""},
+		{[]pastHit{{"1", `drop client="page \"x\" 2" times=all`, 1, 2, 0}, {"1", "drop", 1, 3, 0}},
+			`drop client="page \"x\" 2" times=2 api=Fetch idle=any`, ""},
 		{[]pastHit{{"active", "delay api=Fetch times=all for=1s", 1, 2, 0}}, "delay api=Fetch times=all for=1s", ""},
 		{[]pastHit{{"1", "delay api=Fetch times=all for=1s", 1, 2, 0}}, "delay api=Fetch for=1s idle=any", ""},
 		{[]pastHit{{"1", "hold api=Produce times=all", 1, 2, 3}}, "", "cannot press Next"},

@@ -14,7 +14,8 @@ import { demoOf, makerOf } from './demotopics.js'
  * @property {string} [ended] for a lasting fault that has ended
  * @property {boolean} [lasting]
  * @property {boolean} [failed]
- * @property {{ parts?: { topic: string }[] }} event
+ * @property {string} api
+ * @property {{ parts?: { topic: string }[], txid?: string }} event
  */
 
 /**
@@ -39,6 +40,7 @@ import { demoOf, makerOf } from './demotopics.js'
  */
 
 const ofBrokers = { kill: 'killed', pause: 'paused', isolate: 'isolated', 'slow-disk': '', 'fail-disk': '' }
+const ofAllClients = [...Object.keys(ofBrokers), 'clock', 'hold-markers', 'hold-coordinator']
 const keptHits = 1024 // by the server
 const waitLimit = 30000 // milliseconds after which a wait of a test fails
 
@@ -111,6 +113,7 @@ function faultOf(hits, isActive, now, notes) {
   if (last.lasting && !lasts && !keys.has('for')) keys.set('for', duration(to - Date.parse(last.at), notes))
   aimAtService(act, keys, hits, notes)
   limitTimes(keys, hits.length, isActive)
+  if (keys.get('times') !== 'all' && !ofAllClients.includes(act)) nameTarget(keys, hits, notes)
   return { act, keys, from: Date.parse(added), to, lasts }
 }
 
@@ -124,16 +127,50 @@ function faultOf(hits, isActive, now, notes) {
 function aimAtService(act, keys, hits, notes) {
   keys.delete('pid') // the test's broker gives other ids
   for (const key of ['client', 'txid', 'group']) {
-    const name = keys.get(key) ?? ''
-    if (/^"?page\b( \w+")?$/.test(name) || makerOf(name)) keys.delete(key)
+    if (isOfPage(keys.get(key) ?? '')) keys.delete(key)
   }
   if ((act === 'expire' || act === 'bump-epoch') && !keys.has('api')) {
     keys.set('api', 'EndTxn') // a test does not know when a transaction is open
     notes.add(`${act} hits the next transaction just before it ends, so your service must use transactions.`)
   }
-  const topics = new Set(hits.flatMap(hit => hit.event.parts ?? []).map(part => part.topic))
-  if (keys.get('api') === 'Produce' && !keys.has('topic') && topics.size === 1) keys.set('topic', [...topics][0])
+  const topics = topicsOf(hits)
+  if (keys.get('api') === 'Produce' && !keys.has('topic') && topics.length === 1) keys.set('topic', topics[0])
 }
+
+/** @type {(name: string) => boolean} */
+const isOfPage = name => /^"?page\b( \w+")?$/.test(name) || Boolean(makerOf(name))
+
+/**
+ * nameTarget adds the keys that a test requires of a rule that can be used up; see CheckForTest in broker/fault.
+ * @param {Map<string, string>} keys
+ * @param {Hit[]} hits
+ * @param {Set<string>} notes
+ */
+function nameTarget(keys, hits, notes) {
+  if (!keys.has('api')) {
+    keys.set('api', [...new Set(hits.map(hit => hit.api))].join(','))
+    if (!keys.has('idle') && canBeIdle(keys)) keys.set('idle', 'any')
+  }
+  const apis = keys.get('api').split(',')
+  const isNamed = (/** @type {string} */ key) => /[^*]/.test(keys.get(key) ?? '')
+  const name = (/** @type {string} */ key, /** @type {string[]} */ seen, /** @type {string} */ placeholder) => {
+    const found = seen.find(value => /^[\w.-]+$/.test(value ?? '') && !(key === 'txid' && isOfPage(value)))
+    keys.set(key, found ?? placeholder)
+    if (!found) notes.add(`Replace ${placeholder} with the name that your service uses.`)
+  }
+  if (apis.includes('EndTxn') && !isNamed('txid')) {
+    const ids = hits.map(hit => hit.event.txid)
+    name('txid', ids, 'YOUR-TRANSACTIONAL-ID')
+  } else if (apis.includes('Produce') && !isNamed('txid') && !isNamed('topic')) {
+    name('topic', topicsOf(hits), 'YOUR-TOPIC')
+  }
+}
+
+/** @type {(hits: Hit[]) => string[]} */
+const topicsOf = hits => [...new Set(hits.flatMap(hit => hit.event.parts ?? []).map(part => part.topic))]
+
+/** @type {(keys: Map<string, string>) => boolean} */
+const canBeIdle = keys => /Fetch|OffsetCommit/.test(keys.get('api') ?? '')
 
 /**
  * limitTimes makes a rule hit as often as it did. A rule for all requests that still exists stays one.
@@ -144,7 +181,7 @@ function aimAtService(act, keys, hits, notes) {
 function limitTimes(keys, count, isActive) {
   const isEndless = keys.get('times') === 'all'
   if (!keys.has('times') || keys.has('chance') || keys.has('per') || (isEndless && isActive)) return
-  if (isEndless && !keys.has('idle') && /Fetch|OffsetCommit/.test(keys.get('api') ?? '')) keys.set('idle', 'any')
+  if (isEndless && !keys.has('idle') && canBeIdle(keys)) keys.set('idle', 'any')
   if (count === 1) keys.delete('times')
   else keys.set('times', String(count))
 }
