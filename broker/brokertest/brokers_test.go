@@ -90,7 +90,7 @@ func wantPayment(t *testing.T, s *brokertest.Server, want bool) {
 }
 
 func TestExpireFailsTheCommit(t *testing.T) {
-	for _, rule := range []string{"expire txid=pay", "expire api=EndTxn", "expire api=Produce topic=orders at=response"} {
+	for _, rule := range []string{"expire txid=pay", "expire api=EndTxn txid=pay", "expire api=Produce topic=orders at=response"} {
 		onEachServer(t, rule, func(t *testing.T, s *brokertest.Server) {
 			producer := beginPayment(t, s)
 			s.Fault(t, rule)
@@ -178,7 +178,7 @@ func TestABrokerFaultWithoutEffectNeverHappened(t *testing.T) {
 		mustSucceed(t, c.Stop(3))
 		s := c.Servers[0]
 		for _, rule := range []string{
-			"expire txid=other", "expire txid=pay", "expire api=EndTxn txid=other", "expire api=EndTxn at=response",
+			"expire txid=other", "expire txid=pay", "expire api=EndTxn txid=other", "expire api=EndTxn txid=pay at=response",
 			"hold-markers txid=other", "hold-markers topic=other", "hold-markers topic=orders partition=1", "hold-markers api=Metadata",
 			"hold-coordinator txid=other", "hold-coordinator api=EndTxn nth=2",
 			"kill topic=other", "kill node=3", "kill api=EndTxn txid=other", "kill api=Produce topic=other", "kill api=DescribeTransactions",
@@ -214,6 +214,7 @@ func TestARefusedRuleNamesTheRemedy(t *testing.T) {
 			single: {
 				"kill": "StartCluster", "pause": "StartCluster", "isolate": "StartCluster", "fail-disk": "StartCluster",
 				"slow-disk by=1s": "StartCluster", "clock by=1s": "Server.Clock", "unknown-id": "--schema-registry",
+				"drop topic=orders": "needs api=", "lose-response api=Produce": "needs topic=", "expire api=EndTxn": "needs txid=",
 			},
 			alone: {"isolate": "StartCluster with 3 brokers"},
 			inCluster: {
@@ -235,7 +236,7 @@ func TestARefusedRuleNamesTheRemedy(t *testing.T) {
 
 func TestAFailedTestShowsItsBrokerFault(t *testing.T) {
 	for rule, want := range map[string]string{
-		"kill node=1": "killed", "kill api=EndTxn": "killed", "expire api=EndTxn": "expire", "hold-markers txid=pay": "hold-markers",
+		"kill node=1": "killed", "kill api=EndTxn": "killed", "expire api=EndTxn txid=pay": "expire", "hold-markers txid=pay": "hold-markers",
 		"pause api=EndTxn for=1s": "pause", "isolate node=1 for=1s": "isolate", "slow-disk node=1 by=1s": "slow-disk",
 		"fail-disk node=1 for=1s": "fail-disk",
 	} {

@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -25,9 +26,9 @@ import (
 const faultTime = 30 * time.Second
 
 // Fault injects a fault into the requests of clients until the test t ends, such as "lose-response api=Produce
-// topic=receipts". It fails the test if the fault has not happened by then, or has missed the
-// service. It also affects clients that are connected already and, in a cluster, the requests to
-// all brokers. A reset removes the rule.
+// topic=receipts". It fails the test if the fault has not happened by then, and at once if the rule
+// does not name what it hits; see [fault.Rule.CheckForTest]. It also affects clients that are connected
+// already and, in a cluster, the requests to all brokers. A reset removes the rule.
 //
 // It takes the rules for requests in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md, and
 // bump-epoch, expire, hold-markers and hold-coordinator. For the faults of brokers, see [Cluster.Fault].
@@ -106,7 +107,7 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 	case plaintextPort(s.properties) == "":
 		return "", errors.New("faults need PLAINTEXT as the first listener, without TLS or SASL")
 	}
-	if err := f.brokers.Check(rule); err != nil {
+	if err := cmp.Or(f.brokers.Check(rule), rule.CheckForTest()); err != nil {
 		return "", err
 	}
 	if f.proxy.Load() == nil {

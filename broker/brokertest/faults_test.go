@@ -170,7 +170,7 @@ func TestFaultsThatOpenTheirOwnConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{Topics: withOrders})
 		s := c.Servers[0]
-		c.Fault(t, "duplicate api=Produce")
+		c.Fault(t, "duplicate api=Produce topic=orders")
 		if err := writeOrder(t, ordersClient(t, s, nil, kgo.DisableIdempotentWrite()), 1, "a"); err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +264,7 @@ func TestAFaultLeavesNothingPending(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := brokertest.Start(t, brokertest.Options{Topics: withOrders})
 			client, test := ordersClient(t, s, nil, kgo.DisableIdempotentWrite()), &failureLog{TB: t}
-			s.Fault(test, rule+" api=Produce")
+			s.Fault(test, rule+" api=Produce topic=orders")
 			client.Produce(t.Context(), &kgo.Record{Value: []byte("a")}, nil)
 			synctest.Wait()
 			began := time.Now()
@@ -282,7 +282,7 @@ func TestAFaultLeavesNothingPending(t *testing.T) {
 func TestAResetEndsDelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Topics: withOrders})
-		s.Fault(t, "delay api=Produce for=8s")
+		s.Fault(t, "delay api=Produce topic=orders for=8s")
 		stored := make(chan error, 1)
 		ordersClient(t, s, nil).Produce(t.Context(), new(kgo.Record), func(_ *kgo.Record, err error) { stored <- err })
 		synctest.Wait()

@@ -27,7 +27,7 @@ func TestALateCommitTearsATransactionOnlyWithTV1(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := brokertest.Start(t, brokertest.Options{Topics: withOrders, Features: map[string]int16{"transaction.version": c.level}})
-				s.Fault(t, "duplicate api=EndTxn after=2s")
+				s.Fault(t, "duplicate api=EndTxn txid=pay after=2s")
 				client := ordersClient(t, s, nil, kgo.TransactionalID("pay"), kgo.MaxVersions(c.client))
 				if err := errors.Join(
 					client.BeginTransaction(), writeOrder(t, client, 0, "first"), client.EndTransaction(t.Context(), kgo.TryCommit),

@@ -481,7 +481,7 @@ func TestErrorsOfSecureListenersNameTheRemedy(t *testing.T) {
 		"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT": cluster("listeners", "SASL_SSL://127.0.0.1:0"),
 		"set sasl.mechanism.inter.broker.protocol":                cluster("inter.broker.listener.name", "PLAINTEXT"),
 		"faults need PLAINTEXT": func(t testing.TB) {
-			brokertest.Start(t, brokertest.Options{Properties: single}).Fault(t, "lose-response api=Produce")
+			brokertest.Start(t, brokertest.Options{Properties: single}).Fault(t, "lose-response api=Produce topic=orders")
 		},
 	} {
 		if got := fmt.Sprint(fatalOf(t, do)); !strings.Contains(got, want) {

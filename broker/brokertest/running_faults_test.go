@@ -3,6 +3,7 @@ package brokertest_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,5 +47,24 @@ func TestTheFirstFaultKeepsARecordFromARunningConsumer(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestAHoldThatEndsBeforeAnyRecordFailsItsTest(t *testing.T) {
+	for writeAfter, want := range map[time.Duration]string{time.Second: "", 2100 * time.Millisecond: "has hit only fetches without records"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := brokertest.Start(t, brokertest.Options{Topics: withOrders})
+			const rule = "hold api=Fetch topic=orders for=2s"
+			end, producer := addRule(t, s, rule), ordersClient(t, s, nil)
+			mustSucceed(t, producer.Ping(t.Context()))
+			consumer := ordersClient(t, s, nil, kgo.ConsumeTopics("orders"))
+			mustSucceed(t, s.WaitForHit(t.Context(), rule))
+			early := polled(t, consumer, writeAfter)
+			mustSucceed(t, writeOrder(t, producer, 1, "a"))
+			got := polled(t, consumer, 10*time.Second)
+			if failure := end(); early != 0 || got != 1 || (failure == "") != (want == "") || !strings.Contains(failure, want) {
+				t.Errorf("a write after %v: %d and %d records, and the errors %q", writeAfter, early, got, failure)
+			}
+		})
 	}
 }

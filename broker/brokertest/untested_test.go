@@ -52,7 +52,7 @@ func TestAClientThatOnlyMeetsAPauseIsNotMissed(t *testing.T) {
 
 func TestAFaultThatNeverHappensNamesTheMissingClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		failure := addRule(t, brokertest.Start(t, brokertest.Options{}), "drop api=Produce")()
+		failure := addRule(t, brokertest.Start(t, brokertest.Options{}), "drop api=Produce topic=orders")()
 		if !strings.Contains(failure, "never happened") || !strings.Contains(failure, "Also, no client has ever connected") {
 			t.Errorf("the rule ends with %q", failure)
 		}

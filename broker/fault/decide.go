@@ -60,7 +60,7 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 		// The broker has acquired the records, so the fault would cost them a delivery that the rule does not ask for.
 		if !r.isSpent() {
 			r.missed.acquired = true
-			commits.Of(s).Targets.SeeEscape(r.ID)
+			commits.Of(s).Contents.SeeEscape(r.ID)
 		}
 		return false
 	}

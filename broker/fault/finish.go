@@ -3,6 +3,7 @@ package fault
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -13,9 +14,9 @@ import (
 
 // Finish ends the rule id at the end of the test that added it. It removes the rule, cuts its delays short, and waits
 // until its faults are over. It returns an error if its fault has not happened as often as the rule
-// says, or has hit only lookups, idle requests or the writing of the test's input, because the test
-// then has not checked what it was written for. The rule may have been removed before, as a reset
-// does; the error wraps ErrNoRule if the set does not remember it. Finish can be repeated.
+// says, or has hit only idle requests, because the test then has not checked what it was written for.
+// The rule may have been removed before, as a reset does; the error wraps ErrNoRule if the set does
+// not remember it. Finish can be repeated.
 func (s *Set) Finish(ctx context.Context, id string) error {
 	r, wasActive := s.end(id)
 	if r == nil {
@@ -27,7 +28,7 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 		moved := s.changedLocked()
 		s.mu.Unlock()
 		if over {
-			return cmp.Or(verdict, s.checkTargets(r))
+			return cmp.Or(verdict, s.checkContents(r))
 		}
 		select {
 		case <-moved:
@@ -38,34 +39,37 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 }
 
 // Judge returns the verdict on the rule id at the end of its test, given the result of Finish and
-// whether it is certain that no client has ever connected. The error fails the test. The notes
-// say why the fault may have tested nothing.
+// whether it is certain that no client has ever connected. The error fails the test, also if the
+// rule does not pass Rule.CheckForTest. The notes say why the fault may have tested nothing.
 func (s *Set) Judge(id string, finished error, isUnused bool) (notes []string, err error) {
+	r, _ := s.end(id)
+	if r == nil {
+		return nil, finished
+	}
+	if err := r.Rule.CheckForTest(); err != nil {
+		return nil, errors.Join(fmt.Errorf("the fault %q: %w", r.Rule, err), finished)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	note, _ := commits.Of(s).Contents.Judge(id) // Finish has returned the error
 	switch {
 	case finished != nil && isUnused:
 		return nil, fmt.Errorf("%w. Also, %s", finished, commits.NoClient)
 	case finished != nil:
 		return nil, finished
-	}
-	if note := commits.Of(s).Targets.Note(id); note != "" {
-		notes = append(notes, note)
-	}
-	r, _ := s.end(id)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case r == nil || !r.brokeBroker:
-	case isUnused:
+	case r.brokeBroker && isUnused:
 		return nil, fmt.Errorf("the fault %q has tested nothing: %s", r.Rule, commits.NoClient)
-	case commits.Of(s).Progress.Steps() == r.progressThen:
-		notes = append(notes, fmt.Sprintf("rule %s (%s) may have tested nothing: %s", id, r.Rule.Act, commits.NoProgress))
+	case r.brokeBroker && commits.Of(s).Progress.Steps() == r.progressThen:
+		note = "may have tested nothing: " + commits.NoProgress
+	case note == "":
+		return nil, nil
 	}
-	return notes, nil
+	return []string{fmt.Sprintf("rule %s (%s) %s", id, r.Rule.Act, note)}, nil
 }
 
-// checkTargets returns an error if the hits of r have missed the service under test.
-func (s *Set) checkTargets(r *activeRule) error {
-	if err := commits.Of(s).Targets.Check(r.ID); err != nil {
+// checkContents returns an error if r has hit only idle requests.
+func (s *Set) checkContents(r *activeRule) error {
+	if _, err := commits.Of(s).Contents.Judge(r.ID); err != nil {
 		return fmt.Errorf("the fault %q %w", r.Rule, err)
 	}
 	return nil

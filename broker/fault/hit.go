@@ -88,7 +88,7 @@ func (h *Hit) finish(outcome string) {
 	h.rule.undone--
 	if h.Failed || h.missed {
 		h.rule.failed++
-		h.rule.reason = outcome + h.adviceOnAPI()
+		h.rule.reason = outcome
 	}
 	if h.next != nil {
 		h.rule.Lasting++
@@ -96,15 +96,6 @@ func (h *Hit) finish(outcome string) {
 		h.rule.last = append(h.rule.last, h.next)
 	}
 	s.signalChangeLocked()
-}
-
-// adviceOnAPI returns the sentences that follow the reason why the fault of h has not happened, if
-// its rule has left the choice of the request to the client. Otherwise it returns "".
-func (h *Hit) adviceOnAPI() string {
-	if len(h.Rule.Match.APIs) > 0 || h.Act.Apart() || h.Event.Key == SchemaRegistry {
-		return ""
-	}
-	return fmt.Sprintf(". The rule names no request, and has hit %s. Add api= with the request that you mean, such as api=Produce", h.API)
 }
 
 // emitEventLocked emits a Fault event with the outcome of h, one firing of a rule; lasting says that the fault is still in

@@ -215,7 +215,7 @@ func (s *Set) removeLocked(at int) {
 	close(s.rules[at].gone)
 	commits.Of(s).Retire(s.rules[at].ID)
 	if len(s.removed) == MaxRules {
-		commits.Of(s).Targets.Forget(s.removed[0].ID)
+		commits.Of(s).Contents.Forget(s.removed[0].ID)
 		s.removed = slices.Delete(s.removed, 0, 1)
 	}
 	s.removed = append(s.removed, s.rules[at])

@@ -114,13 +114,47 @@ func needsRecords(hit *fault.Hit) bool {
 
 // seeRecords records whether a fetch that hit affects has selected records. delivered has the partitions with records.
 func (p *Proxy) seeRecords(hit *fault.Hit, delivered []fault.Part) {
+	p.seeContent(hit, contentIn(hit, delivered))
+}
+
+func contentIn(hit *fault.Hit, delivered []fault.Part) commits.Content {
 	if slices.ContainsFunc(delivered, func(part fault.Part) bool { return selects(hit, part) }) {
-		p.seeContent(hit, commits.Work)
-	} else {
-		p.seeContent(hit, commits.NoRecords)
+		return commits.Work
 	}
+	return commits.NoRecords
 }
 
 func (p *Proxy) seeContent(hit *fault.Hit, content commits.Content) {
-	commits.Of(p.faults).Targets.SeeContent(commits.Rule{ID: hit.RuleID, Act: string(hit.Act)}, content)
+	commits.Of(p.faults).Contents.See(hit.RuleID, content)
+}
+
+// prepareHold returns the frame to forward for the request that e.hit has hit. A Fetch that a rule holds for a fixed time does not wait
+// again in the broker, so its response has just the records that came before the hold ended.
+func (e *exchange) prepareHold(request kmsg.Request, frame []byte) []byte {
+	fetch, isFetch := request.(*kmsg.FetchRequest)
+	isTimedHold := e.hit.Act == fault.Hold && e.hit.Rule.For > 0
+	if !isFetch || !isTimedHold || e.contentOf(e.hit) != commits.UnseenFetch {
+		return frame
+	}
+	const size = 4 // of max_wait_ms, and of the replica id that precedes it before version 15
+	at := e.bodyAt
+	if fetch.Version < 15 {
+		at += size
+	}
+	e.held, frame = e.hit, slices.Clone(frame) // watchers have the original
+	clear(frame[at : at+size])
+	return frame
+}
+
+// seeHeld records whether a record came while the Fetch of e was held. That stays unknown if the broker has responded with an
+// error, or if the end of the test has cut the hold short.
+func (p *Proxy) seeHeld(e *exchange, response kmsg.Response, delivered []fault.Part) {
+	if e.held == nil || outcomeOf(response) != "ok" {
+		return
+	}
+	select {
+	case <-e.held.Finished():
+	default:
+		commits.Of(p.faults).Contents.Reveal(e.held.RuleID, contentIn(e.held, delivered))
+	}
 }

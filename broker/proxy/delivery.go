@@ -87,6 +87,7 @@ func (s *session) review(e *exchange, frame []byte) (_ []byte, first *fault.Hit,
 func (s *session) decideDelivery(e *exchange, response kmsg.Response) *fault.Hit {
 	places, parts := s.p.deliveredParts(response)
 	s.seePositions(e, response)
+	s.p.seeHeld(e, response, parts)
 	if e.hit != nil {
 		if s.p.seeRecords(e.hit, parts); !passesResponse(e.hit.Act) {
 			return nil

@@ -33,6 +33,7 @@ type exchange struct {
 	decision   decision.State // what the rules remember between the stages
 	hit        *fault.Hit     // the present fault of the whole exchange
 	rejections []rejection    // the errors for single partitions
+	held       *fault.Hit     // a hold that the response judges; see prepareHold
 }
 
 // An arrival is a request, and the trackers that wait for its outcome.

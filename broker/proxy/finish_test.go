@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
 )
 
 // end ends a rule as the test packages do, and returns the status and the body of the response.
@@ -27,7 +26,7 @@ func TestTwoEqualRulesLoseTwoResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
 		client := s.ready()
-		ids := []string{s.rule("lose-response api=Produce"), s.rule("lose-response api=Produce")}
+		ids := []string{s.rule("lose-response api=Produce topic=orders"), s.rule("lose-response api=Produce topic=orders")}
 		s.produce(client, "a")
 		for _, id := range ids {
 			if status, body := s.end(id); status != http.StatusOK {
@@ -45,7 +44,7 @@ func TestTheEndOfARuleFailsUnlessItsFaultHappened(t *testing.T) {
 	}{
 		{"lose-response api=Produce topic=orders", false, ""},
 		{"lose-response api=Produce topic=orders", true, ""},
-		{"duplicate api=Produce", false, ""},
+		{"duplicate api=Produce topic=orders", false, ""},
 		{"lose-response api=Produce topic=odrers", false, "no request matched the rule"},
 		{"lose-response api=Produce nth=2", false, "the rule matched 1 of the requests"},
 		{"lose-response api=EndTxn", true, "A reset removes all rules"},
@@ -82,7 +81,7 @@ func TestTheEndOfARuleReleasesItsRequests(t *testing.T) {
 	for _, rule := range []string{"delay for=5s", "delay for=5s at=response", "reorder for=5s", "hold"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
-			client, id := s.ready(kgo.ProducerLinger(0)), s.rule(rule+" api=Produce")
+			client, id := s.ready(kgo.ProducerLinger(0)), s.rule(rule+" api=Produce topic=orders")
 			began, done := time.Now(), make(chan error)
 			client.Produce(t.Context(), &kgo.Record{Topic: "orders"}, func(_ *kgo.Record, err error) { done <- err })
 			synctest.Wait()
@@ -120,7 +119,7 @@ func TestFaultsOfTheResponseWithoutAcks(t *testing.T) {
 			s := newStand(t)
 			client := s.ready(kgo.RequiredAcks(kgo.NoAck()))
 			synctest.Wait()
-			id := s.rule(rule + " api=Produce")
+			id := s.rule(rule + " api=Produce topic=orders")
 			s.produce(client, "a")
 			synctest.Wait()
 			if status, body := s.end(id); (status == http.StatusOK) != happens {
@@ -219,66 +218,52 @@ func TestTheVerdictOnAnOutageThatEndsEarlyWaitsForTheEndOfTheTest(t *testing.T) 
 	}
 }
 
-func TestARuleThatMeetsOnlyLookupsFails(t *testing.T) {
-	for rule, want := range map[string]string{
-		"delay for=1ms":              "A rule without api= skips Metadata and ApiVersions requests",
-		"delay for=1ms times=all":    "has hit only ApiVersions and Metadata requests",
-		"hold for=1ms":               "has hit only ApiVersions requests",
-		"delay for=1ms api=Metadata": "",
-	} {
-		for _, writes := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) {
-				s := newStand(t)
-				id, client, want := s.rule(rule), s.client(), want
-				if _, err := client.Request(t.Context(), kmsg.NewPtrMetadataRequest()); err != nil {
-					t.Fatal(err)
-				}
-				if writes && !strings.HasPrefix(rule, "hold") {
-					s.produce(client, "a")
-					want = ""
-				}
-				if status, body := s.end(id); (status == http.StatusOK) != (want == "") || !strings.Contains(body, want) {
-					t.Errorf("%s, writes=%v: %d %s, want %q", rule, writes, status, body, want)
-				}
-			})
+func TestAWaitSaysThatARuleWithoutAnAPISkipsLookups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStand(t)
+		id := s.rule("delay for=1ms")
+		if _, err := s.client().Request(t.Context(), kmsg.NewPtrMetadataRequest()); err != nil {
+			t.Fatal(err)
 		}
-	}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.faults.Wait(ctx, id, 1); err == nil || !strings.Contains(err.Error(), "A rule without api= skips Metadata and ApiVersions") {
+			t.Errorf("the wait ends with %v", err)
+		}
+	})
 }
 
-func TestARuleThatHitsOnlyFindCoordinatorAsksForAnAPI(t *testing.T) {
+// The rule is refused at once with test=true. Without that, it works, but fails at its end.
+func TestARuleOfATestMustNameWhatItHits(t *testing.T) {
 	for rule, want := range map[string]string{
-		"lose-response":                     "has hit only FindCoordinator requests",
-		"delay for=1ms group=billing":       "has hit only FindCoordinator requests",
-		"reorder for=1ms":                   "has hit FindCoordinator. Add api=",
-		"lose-response api=FindCoordinator": "",
+		"lose-response topic=orders":             "needs api=",
+		"lose-response api=Produce":              "needs topic=",
+		"lose-response api=Produce topic=orders": "",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStand(t)
-			client, id := s.ready(), s.rule(rule)
-			request := kmsg.NewPtrFindCoordinatorRequest()
-			request.CoordinatorKeys = []string{"billing"}
-			if _, err := client.Request(t.Context(), request); err != nil {
-				t.Fatal(err)
+			client := s.ready()
+			add := func(query string) (int, string) {
+				response, body := httptest.NewRecorder(), strings.NewReader(`{"rule": "`+rule+`"}`)
+				s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults"+query, body))
+				return response.Code, response.Body.String()
 			}
-			if status, body := s.end(id); (status == http.StatusOK) != (want == "") || !strings.Contains(body, want) {
-				t.Errorf("%s: %d %s, want %q", rule, status, body, want)
+			if status, body := add("?test=soon"); status != http.StatusBadRequest || !strings.Contains(body, "test= must be") {
+				t.Errorf("%s, test=soon: %d %s", rule, status, body)
 			}
-		})
-	}
-}
-
-func TestARuleThatHasHitOnlyTheInputFailsAtTheEndOfItsTest(t *testing.T) {
-	for keys, want := range map[string]int{"": http.StatusConflict, " topic=orders": http.StatusOK} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newStand(t)
-			client, id := s.ready(), s.rule("lose-response api=Produce"+keys)
+			added, ended := http.StatusCreated, http.StatusOK
+			if want != "" {
+				added, ended = http.StatusBadRequest, http.StatusConflict
+			}
+			if status, body := add("?test=true"); status != added || !strings.Contains(body, want) {
+				t.Errorf("%s, test=true: %d %s", rule, status, body)
+			}
+			if want != "" {
+				add("")
+			}
 			s.produce(client, "a")
-			targets, early := &commits.Of(s.faults).Targets, httptest.NewRecorder()
-			targets.MarkInput("orders") // as a wait does
-			s.proxy.Handler().ServeHTTP(early, httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end?early=true", nil))
-			status, body := s.end(id)
-			if early.Code != http.StatusOK || status != want || want != http.StatusOK && !strings.Contains(body, "Add topic=") {
-				t.Errorf("%q: %d early, then %d %s", keys, early.Code, status, body)
+			if status, body := s.end("1"); status != ended || !strings.Contains(body, want) || len(s.faults.Hits("1")) != 1 {
+				t.Errorf("%s ends with %d %s", rule, status, body)
 			}
 		})
 	}

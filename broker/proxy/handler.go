@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/notes"
 )
@@ -19,7 +18,7 @@ import (
 // Handler returns the control API, with which programs add rules, wait for their hits and watch the traffic:
 //
 //	GET    /api/faults            the active rules
-//	POST   /api/faults            {"rule": "drop api=Produce"} adds one
+//	POST   /api/faults            {"rule": "drop api=Produce"} adds one; with ?test=true, only one that a test may use
 //	DELETE /api/faults            removes all
 //	DELETE /api/faults/ID         removes one
 //	POST   /api/faults/ID/next    ends its oldest lasting fault, or releases its oldest held request
@@ -53,6 +52,15 @@ func (h handler) writeJSON(w http.ResponseWriter, status int, value any) {
 	}
 }
 
+// boolParameter returns a parameter of the query, which is false by default. If that is not valid, it responds with an error.
+func boolParameter(w http.ResponseWriter, r *http.Request, name string) (value, ok bool) {
+	value, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get(name), "false"))
+	if err != nil {
+		http.Error(w, name+"= must be true or false", http.StatusBadRequest)
+	}
+	return value, err == nil
+}
+
 // Rules is the response of GET /api/faults.
 type Rules struct {
 	Rules []fault.Standing `json:"rules"`
@@ -70,6 +78,10 @@ type NewRule struct {
 }
 
 func (h handler) add(w http.ResponseWriter, r *http.Request) {
+	isOfTest, ok := boolParameter(w, r, "test")
+	if !ok {
+		return
+	}
 	var one NewRule
 	err := exactjson.DecodeBody(r, 8*fault.MaxRule, &one)
 	if err == nil && one != (NewRule{Rule: one.Rule}) {
@@ -82,6 +94,9 @@ func (h handler) add(w http.ResponseWriter, r *http.Request) {
 	rule, err := fault.Parse(one.Rule)
 	if err == nil {
 		err = h.config.Check(rule)
+	}
+	if err == nil && isOfTest {
+		err = rule.CheckForTest()
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -142,20 +157,16 @@ func (h handler) next(w http.ResponseWriter, r *http.Request) {
 const endTime = 30 * time.Second
 
 // end can be repeated. A test that goes on sends early=true, and repeats the request at its end for
-// the verdicts that can still change: a client may connect after an outage, and the test may yet
-// wait for a topic.
+// the verdicts that can still change: a client may connect or write after an outage.
 func (h handler) end(w http.ResponseWriter, r *http.Request) {
-	early, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("early"), "false"))
-	if err != nil {
-		http.Error(w, "early= must be true or false", http.StatusBadRequest)
+	early, ok := boolParameter(w, r, "early")
+	if !ok {
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), endTime)
 	defer cancel()
 	id := r.PathValue("id")
-	if err = h.faults.Finish(ctx, id); early && errors.Is(err, commits.ErrOnlyInput) {
-		err = nil
-	}
+	err := h.faults.Finish(ctx, id)
 	if errors.Is(err, fault.ErrNoRule) {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return

@@ -22,7 +22,7 @@ func (p *Proxy) inspects(r protocol.Request) bool {
 		return true
 	}
 	wanted := func(key kmsg.Key) bool { return p.faults.Wants(key.Int16()) }
-	concernsRule := p.faults.Wants(r.Key) || p.tracksTarget(r) || p.tracksPositions(r) || slices.ContainsFunc(decision.Replaces(r.Key), wanted)
+	concernsRule := p.faults.Wants(r.Key) || p.tracksPositions(r) || slices.ContainsFunc(decision.Replaces(r.Key), wanted)
 	return (concernsRule || p.watched() || p.tracksCommit(r) || asksForCommits(r)) && !findsPage(r)
 }
 
@@ -56,7 +56,7 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	case e.hit == nil:
 		return s.forward(ctx, e, frame, answered)
 	}
-	rule := e.hit.RuleID
+	rule, frame := e.hit.RuleID, e.prepareHold(message, frame)
 	if err = s.applyFault(ctx, e, message, frame, answered); e.ends {
 		s.endedBy.Store(&rule)
 	}
@@ -102,9 +102,6 @@ func (s *session) decide(e *exchange, stage decision.Stage, request *fault.Event
 	e.decision.Stage = stage
 	decision.Attach(&asked, &e.decision)
 	hit := s.p.faults.Decide(asked)
-	if hit != nil || stage == decision.Arrival {
-		s.p.seeTarget(request, hit)
-	}
 	if hit == nil {
 		return nil
 	}

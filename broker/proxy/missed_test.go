@@ -27,7 +27,7 @@ func (s *shop) wantVerdict(id, want string) {
 	}
 }
 
-const sure, unsure = `" has hit only fetches without records`, ") may have hit only fetches without records"
+const sure, unsure = `" has hit only fetches without records`, "may have hit only fetches without records"
 
 func TestARuleThatMeetsOnlyEmptyFetches(t *testing.T) {
 	for form := range effects {
@@ -49,7 +49,7 @@ func TestARuleThatMeetsOnlyEmptyFetches(t *testing.T) {
 					s.wantVerdict(id, "")
 				case isLimited && !is("hold") && !is("close"):
 					s.wantVerdict(id, "The Fetch requests were idle")
-				case form == "lose-response", is("duplicate"), strings.HasSuffix(form, "at=response"):
+				case form == "lose-response", is("duplicate"), strings.HasSuffix(form, "at=response"), is("hold") && strings.Contains(form, "for="):
 					s.wantVerdict(id, sure)
 				default:
 					s.wantNote(id, unsure+". Add idle=no")

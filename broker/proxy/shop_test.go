@@ -40,7 +40,8 @@ func pass(d time.Duration) {
 // finish ends a rule with its test, and returns the note and the verdict.
 func (s *stand) finish(id string) (string, error) {
 	err := s.faults.Finish(s.Context(), id)
-	return commits.Of(s.faults).Targets.Note(id), err
+	note, _ := commits.Of(s.faults).Contents.Judge(id) // Finish has returned the error
+	return note, err
 }
 
 // A rawConn is a connection with at most one request in flight.

@@ -2,7 +2,8 @@ package commits
 
 import (
 	"errors"
-	"fmt"
+	"slices"
+	"sync"
 )
 
 // A Content is what a request had to lose when a rule hit it.
@@ -35,46 +36,64 @@ func (c Changes) In(selects func(Partition) bool) (greatest Content) {
 const Escaped = "that was already waiting, or that named no partition, has delivered records unharmed, because the broker " +
 	"had acquired them. Use lose-response or at=response, or start the consumer after the rule and its records"
 
-// contents summarizes what the requests had that one rule has hit.
-type contents struct {
-	act      string
-	greatest Content
-	escaped  bool
+// Contents records what the requests had that each rule has hit, to find the rules that have met only idle ones.
+// It is safe for concurrent use.
+type Contents struct {
+	mu    sync.Mutex // guards rules
+	rules map[string]contents
 }
 
-// SeeContent records the content of a request that a rule has hit.
-func (t *Targets) SeeContent(rule Rule, content Content) {
+// contents summarizes the hits of one rule.
+type contents struct {
+	hits    [Work + 1]int // by Content
+	escaped bool
+}
+
+// greatest returns the greatest content among the hits, or 0.
+func (c contents) greatest() Content {
+	for content, count := range slices.Backward(c.hits[:]) {
+		if count > 0 {
+			return Content(content)
+		}
+	}
+	return 0
+}
+
+// update changes the entry of a rule.
+func (t *Contents) update(ruleID string, change func(*contents)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c := entryOf(&t.contents, rule.ID)
-	c.act, c.greatest = rule.Act, max(c.greatest, content)
+	if t.rules == nil {
+		t.rules = map[string]contents{}
+	}
+	c := t.rules[ruleID]
+	change(&c)
+	t.rules[ruleID] = c
+}
+
+// See records the content of a request that a rule has hit.
+func (t *Contents) See(ruleID string, content Content) {
+	t.update(ruleID, func(c *contents) { c.hits[content]++ })
+}
+
+// Reveal records the content of a request that See has got as an UnseenFetch.
+func (t *Contents) Reveal(ruleID string, content Content) {
+	t.update(ruleID, func(c *contents) {
+		c.hits[UnseenFetch]--
+		c.hits[content]++
+	})
 }
 
 // SeeEscape records that a ShareFetch has delivered records that a rule selects, but on which it could no longer act.
-func (t *Targets) SeeEscape(ruleID string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	entryOf(&t.contents, ruleID).escaped = true
+func (t *Contents) SeeEscape(ruleID string) {
+	t.update(ruleID, func(c *contents) { c.escaped = true })
 }
 
-const missedRecords = "has missed records: a ShareFetch " + Escaped
-
-// check returns an error if no hit has met a request that matters. c may be nil.
-func (c *contents) check() error {
-	const orAny = ". If the fault is meant for idle requests, write idle=any"
-	switch {
-	case c == nil || c.greatest == 0 || c.greatest >= FirstCommit: // a rule without a hit has an error of its own
-		return nil
-	case c.escaped:
-		return errors.New(missedRecords + orAny)
-	case c.greatest == NoRecords:
-		return errors.New("has hit only fetches without records that it selects. " +
-			"Name the fetch with api=, and add idle=no, so that it waits for such a record" + orAny)
-	case c.greatest == SameOffsets:
-		return errors.New("has hit only commits that changed no offset, or other idle requests. " +
-			"Name the commit with api=, and add idle=no, so that it waits for a new offset" + orAny)
-	}
-	return nil
+// Forget drops what is known about a rule.
+func (t *Contents) Forget(ruleID string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.rules, ruleID)
 }
 
 // notes has the note for a rule, by the greatest content that it has hit.
@@ -85,17 +104,28 @@ var notes = map[Content]string{
 		"Let the group commit a record of each partition before you add the rule",
 }
 
-// note returns the note for a rule whose hits may have tested nothing, or "". c may be nil.
-func (c *contents) note(ruleID string) string {
-	if c == nil || c.greatest == 0 || c.check() != nil { // the test fails
-		return ""
+// Judge returns an error if no hit of a rule has met a request that matters, and a note if that is possible. Both follow
+// the name of the rule.
+func (t *Contents) Judge(ruleID string) (note string, err error) {
+	const missedRecords = "has missed records: a ShareFetch " + Escaped
+	const orAny = ". If the fault is meant for idle requests, write idle=any"
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := t.rules[ruleID]
+	switch greatest := c.greatest(); {
+	case greatest == 0: // a rule without a hit has an error of its own
+		return "", nil
+	case c.escaped && greatest >= FirstCommit:
+		return missedRecords, nil
+	case c.escaped:
+		return "", errors.New(missedRecords + orAny)
+	case greatest == NoRecords:
+		return "", errors.New("has hit only fetches without records that it selects. " +
+			"Name the fetch with api=, and add idle=no, so that it waits for such a record" + orAny)
+	case greatest == SameOffsets:
+		return "", errors.New("has hit only commits that changed no offset, or other idle requests. " +
+			"Name the commit with api=, and add idle=no, so that it waits for a new offset" + orAny)
+	default:
+		return notes[greatest], nil
 	}
-	text := notes[c.greatest]
-	if c.escaped {
-		text = missedRecords
-	}
-	if text == "" {
-		return ""
-	}
-	return fmt.Sprintf("rule %s (%s) %s", ruleID, c.act, text)
 }

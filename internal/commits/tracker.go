@@ -24,7 +24,7 @@ const (
 type Tracker struct {
 	Progress Progress
 	Offsets  Offsets
-	Targets  Targets
+	Contents Contents
 	Clients  Clients
 
 	mu      sync.Mutex // guards the fields below, and those of each Attempt

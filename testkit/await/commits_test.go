@@ -150,7 +150,7 @@ func TestAWaitLastsUntilAShareConsumerHasItsResponse(t *testing.T) {
 			s.Fatal(err)
 		}
 		s.produce(s.client(), 1)
-		s.server.Fault(s.T, "error acknowledges=yes at=response code=INVALID_RECORD_STATE")
+		s.server.Fault(s.T, "error api=ShareFetch,ShareAcknowledge acknowledges=yes at=response code=INVALID_RECORD_STATE")
 		member := s.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("orders"))
 		member.PollFetches(s.Context())
 		member.MarkAcks(kgo.AckAccept)
@@ -168,7 +168,7 @@ func TestWaitsLastUntilEndTxnHasItsResponse(t *testing.T) {
 		onNotedStage(t, transactionVersion(version), func(s stage, notes *notebook) {
 			producer := s.transaction("pay", 1)
 			s.commit("billing", 1)
-			s.server.Fault(s.T, "error api=EndTxn at=response code=INVALID_TXN_STATE")
+			s.server.Fault(s.T, "error api=EndTxn txid=pay at=response code=INVALID_TXN_STATE")
 			if producer.EndTransaction(s.Context(), kgo.TryCommit) == nil {
 				s.Fatal("the commit has succeeded")
 			}
@@ -199,7 +199,7 @@ func TestTheBrokersOwnErrorDoesNotDelayAWait(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
 		producer := s.transaction("pay", 1)
-		s.server.Fault(s.T, "bump-epoch api=Produce,EndTxn")
+		s.server.Fault(s.T, "bump-epoch api=Produce,EndTxn times=all")
 		s.produce(s.client(), 1)
 		if producer.EndTransaction(s.Context(), kgo.TryCommit) == nil {
 			s.Fatal("a fenced producer has committed")
@@ -266,7 +266,7 @@ func TestAWaitForAMissingGroupCoversTheInputThatArrives(t *testing.T) {
 func TestAWaitForATransactionFailsWhileItsCommitHangs(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
-		s.server.Fault(s.T, "lose-response then=hang api=EndTxn")
+		s.server.Fault(s.T, "lose-response then=hang api=EndTxn txid=pay")
 		producer := s.transaction("pay", 1)
 		s.after(0, func() { s.end(producer, kgo.TryCommit) })
 		synctest.Wait()

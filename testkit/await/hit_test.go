@@ -45,7 +45,7 @@ func TestAWaitForAHit(t *testing.T) {
 func TestAWaitForAHitSaysThatARequestIsStillDelayed(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
-		const rule = "delay api=Produce for=6s"
+		const rule = "delay api=Produce topic=orders for=6s"
 		s.server.Fault(s.T, rule)
 		s.after(0, func() { s.write("orders") })
 		notes.expectFailure(5*time.Second, s.waitForHit(rule), "still in progress")

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -101,14 +100,6 @@ func (r *reading) rememberInput(succeeded bool) {
 			in.expected = time.Now().Add(lateInputTime)
 		}
 		r.cluster.Reads.rememberWait(in, succeeded)
-		r.cluster.markInput(topic)
-	}
-}
-
-// markInput records for the verdicts on rules that the test treats a topic as its input.
-func (c *Cluster) markInput(topic string) {
-	if c.Faults != nil {
-		commits.Of(c.Faults).Targets.MarkInput(topic)
 	}
 }
 

@@ -1,7 +1,6 @@
 package await_test
 
 import (
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -151,83 +150,6 @@ func TestLateInputIsNotedOnceAndDoesNotMisleadTheNextTest(t *testing.T) {
 			s.Errorf("the next wait took %v, with the notes %q", time.Since(began), notes)
 		}
 	})
-}
-
-// An errorbook keeps the errors of a test instead of failing it.
-type errorbook struct {
-	*notebook
-	errors string
-}
-
-func (b *errorbook) Error(args ...any) { b.errors += fmt.Sprintln(args...) }
-
-func TestARuleThatMissesTheServiceFailsItsTest(t *testing.T) {
-	t.Parallel()
-	const input = "has hit only the writing of the input orders"
-	for rule, want := range map[string]string{
-		"api=Produce":                input,
-		"api=Produce nth=2":          "",
-		"api=Produce times=2":        "",
-		"api=Produce topic=orders":   "",
-		"api=Produce topic=receipts": "",
-		"topic=receipts":             "",
-		"topic=receipts times=all":   "",
-		"api=Metadata":               "",
-		"api=EndTxn":                 "Add txid=",
-		"api=EndTxn txid=p*":         input,
-		"api=EndTxn txid=pay":        "",
-		"api=EndTxn nth=2":           "",
-	} {
-		t.Run(rule, func(t *testing.T) {
-			test := new(errorbook)
-			expectNotes(t, func(s stage, notes *notebook) {
-				test.notebook = notes
-				s.server.Fault(test, "delay for=1ms "+rule)
-				producer := s.transaction("pay", 1)
-				s.end(producer, kgo.TryCommit)
-				s.must(producer.BeginTransaction())
-				s.must(producer.ProduceSync(s.Context(), &kgo.Record{Topic: "receipts"}).FirstErr())
-				s.end(producer, kgo.TryCommit)
-				s.bill(1)
-				notes.take() // those of the wait
-			})
-			if (test.errors == "") != (want == "") || !strings.Contains(test.errors, want) {
-				t.Errorf("the errors are %q, want %q", test.errors, want)
-			}
-		})
-	}
-}
-
-// A test may compare its results with its input, so a read does not show that the service writes a topic.
-func TestOnlyAWaitForAGroupMakesATopicTheInput(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		keys, steps string
-		fails       bool
-	}{
-		{"", "wait read", true},
-		{"", "read wait", true},
-		{"", "read wait read", true},
-		{"", "read", false},
-		{" topic=orders", "wait read", false},
-	} {
-		test := new(errorbook)
-		expectNotes(t, func(s stage, notes *notebook) {
-			test.notebook = notes
-			s.server.Fault(test, "lose-response api=Produce"+c.keys)
-			s.write("orders")
-			for step := range strings.FieldsSeq(c.steps) {
-				if step == "wait" {
-					s.bill(1)
-				} else {
-					s.keys("orders", 0)
-				}
-			}
-		})
-		if (test.errors != "") != c.fails || c.fails && !strings.Contains(test.errors, "only the writing of the input orders") {
-			t.Errorf("%+v: the errors are %q", c, test.errors)
-		}
-	}
 }
 
 // A test may wait for a retry topic that is rightly empty, but it must have checked something.

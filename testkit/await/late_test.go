@@ -27,7 +27,7 @@ func TestAReadNotesAHeldProduceRequest(t *testing.T) {
 		{"duplicate api=Produce after=5s", "0", "", false},
 	} {
 		onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
-			s.server.Fault(s.T, c.rule)
+			s.server.Fault(s.T, c.rule+" topic=orders")
 			s.delayed.Go(func() {
 				if c.transactional {
 					s.end(s.transaction("pay", 1), kgo.TryCommit)

@@ -59,9 +59,9 @@ type cell struct {
 
 // cells returns the rules for one service. With -short, they hit only the requests for a single order.
 func cells(flaw flaw, version int16) (all []cell) {
-	apis := []string{"Produce", "OffsetCommit"}
+	apis := []string{"Produce topic=receipts", "OffsetCommit"}
 	if version > 0 {
-		apis = []string{"Produce", "TxnOffsetCommit", "EndTxn"}
+		apis = []string{"Produce topic=receipts", "TxnOffsetCommit", "EndTxn txid=pay"}
 	}
 	faults := []string{"lose-response then=hang", "drop then=hang", "delay for=2s", "delay for=2s at=response", "lose-response", "drop"}
 	positions := []struct{ nth, orders int }{{1, 1}, {1, 3}, {2, 3}, {3, 3}}

@@ -98,7 +98,7 @@ func TestAMistakeOfTheSuiteIsShownIfARuleHasHitIt(t *testing.T) {
 				s := newStage(t, 1, nil)
 				_ = s.send(s.zombie(checkers.Suite, suiteID+"0"))
 				p := s.zombie(checkers.Suite, suiteID)
-				s.servers[0].Fault(t, rule)
+				s.servers[0].Fault(t, rule+" topic="+topic)
 				_, _ = s.client(p.client).Broker(1).Request(t.Context(), p.request()) // each rule makes it fail in another way
 				time.Sleep(time.Second)
 				summary, text := s.summaryOf(queryOf(s.events()), 5)
@@ -120,7 +120,7 @@ func TestADuplicateOfTheSuiteIsShown(t *testing.T) {
 		client, err := kgo.NewClient(s.optionsFor(checkers.Suite, kgo.DisableIdempotentWrite())...)
 		s.must(err)
 		defer client.Close()
-		s.servers[0].Fault(t, "lose-response api=Produce")
+		s.servers[0].Fault(t, "lose-response api=Produce topic="+topic)
 		s.must(client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte("a")}).FirstErr())
 		_, text := s.summaryOf(queryOf(s.events()), 5)
 		wantPhrases(t, text, "the record at offset 1 is a duplicate")

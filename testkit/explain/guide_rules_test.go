@@ -52,7 +52,7 @@ var guideScenarios = map[string][]guideScenario{
 	"bump-epoch txid=pay-1": {{txid: "pay-1", midway: true}},
 	"delay api=ListOffsets for=500ms at=request per=connection": plain,
 	"drop api=Produce topic=confirmations then=hang":            {{output: "confirmations"}},
-	"drop api=Produce then=hang":                                plain,
+	"drop api=Produce topic=receipts then=hang":                 plain,
 
 	"error api=EndTxn client=oncelog-conformance code=INVALID_TXN_STATE":   {{txid: "billing", client: "oncelog-conformance"}},
 	"error api=Heartbeat group=billing code=REBALANCE_IN_PROGRESS":         plain,

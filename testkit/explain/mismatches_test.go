@@ -159,7 +159,7 @@ func TestARepeatedTransaction(t *testing.T) {
 func TestALateEndTxn(t *testing.T) {
 	underBothProtocols(t, "a copy", func(t *testing.T, tv1 bool) {
 		s := newStage(t, 1, keepForever)
-		s.servers[0].Fault(t, "duplicate api=EndTxn after=2s")
+		s.servers[0].Fault(t, "duplicate api=EndTxn txid=pay after=2s")
 		p := s.begin(tv1, "first")
 		s.must(s.commit(p))
 		tick()

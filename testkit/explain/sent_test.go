@@ -210,7 +210,7 @@ var sentCases = []struct {
 		session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial),
 			kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topic), kgo.TransactionalID("pay"), kgo.TransactionTimeout(5*time.Second))
 		s.must(err)
-		s.servers[0].Fault(s.t, "error api=EndTxn code=PRODUCER_FENCED")
+		s.servers[0].Fault(s.t, "error api=EndTxn txid=pay code=PRODUCER_FENCED")
 		s.must(session.PollFetches(s.t.Context()).Err())
 		session.Client().PauseFetchTopics(topic) // or it would fetch the records again as it aborts
 		s.must(session.Begin())

@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,7 +55,7 @@ func (s *stage) wantMissingOrHeaders(missing bool, loss string) {
 // fail sends p after it has added a rule that rejects it.
 func (s *stage) fail(p sending) {
 	s.t.Helper()
-	s.servers[0].Fault(s.t, "error api=Produce code=MESSAGE_TOO_LARGE")
+	s.servers[0].Fault(s.t, "error api=Produce code=MESSAGE_TOO_LARGE topic="+cmp.Or(p.topic, topic))
 	p.injected = true
 	s.wantRejected(s.send(p))
 	tick()

@@ -74,7 +74,7 @@ func TestADroppedWriteOfATransactionCanBeALoss(t *testing.T) {
 				s.must(s.send(p))
 				p.first++
 			}
-			s.servers[0].Fault(t, "drop api=Produce")
+			s.servers[0].Fault(t, "drop api=Produce txid=pay")
 			p.value = "dropped"
 			if _, err := s.client(p.client).Broker(1).Request(t.Context(), p.request()); err == nil {
 				t.Fatal("the request got a response")

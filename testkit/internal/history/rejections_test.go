@@ -17,7 +17,7 @@ func TestTheHistoryTellsServedTopicsFromRejectedOnes(t *testing.T) {
 	for keys, want := range map[string]string{
 		"topic=audit":             "map[audit:rejected orders:acknowledged=true]",
 		"topic=audit at=response": "map[audit:acknowledged=falserejected orders:acknowledged=true]",
-		"times=1":                 "map[audit:rejected orders:rejected]",
+		"times=all":               "map[audit:rejected orders:rejected]",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := brokertest.Start(t, brokertest.Options{Topics: []broker.NewTopic{{Name: "orders"}, {Name: "audit"}}})

@@ -91,7 +91,7 @@ runs_faults '^# fail 3' node --test --test-reporter=tap node.js
 imports="import { start } from 'oncelog'; import concurrent from './concurrent.js'; import hooks from './hooks.js'"
 echo "import * as runner from 'node:test'; $imports; hooks(runner, await start()); concurrent(runner, false)" >node.mjs
 node --test node.mjs
-echo "require('oncelog').start().then(kafka => kafka.fault('drop topic=odrers'))" >plain.js
+echo "require('oncelog').start().then(kafka => kafka.fault('drop api=Produce topic=odrers'))" >plain.js
 fails 'never happened' node plain.js
 if test -n "${ALL-}"; then
   npm install --silent --save-dev vitest@5 jest@30 mocha@12

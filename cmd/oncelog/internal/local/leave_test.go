@@ -37,7 +37,7 @@ type departure struct {
 const (
 	shareWorker = "GET /api/records?topic=orders&share=workers-{n}"
 	processor   = "GET /api/records?topic=orders&group=billing-{n}&results=receipts&txid=billing"
-	heldProduce = `POST /api/faults {"rule": "hold api=Produce times=1"}`
+	heldProduce = `POST /api/faults {"rule": "hold api=Produce topic=orders times=1"}`
 	sendOrder   = `POST /api/records {"topic": "orders", "value": "o"}`
 	openOrder   = `POST /api/records {"topic": "orders", "value": "o", "transaction": "open"}`
 	newSchema   = `POST /subjects/s{n}/versions {"schema": "\"string\""}`
@@ -50,7 +50,7 @@ var departures = []departure{
 	{"GET /api/wait/group", nil, "GET /api/wait/group?group=billing&topic=orders"},
 	{"GET /api/wait/group", []string{processor}, "GET /api/wait/group?group=billing-{n}&topic=orders"},
 	{"GET /api/wait/transaction", []string{openOrder}, "GET /api/wait/transaction?id=page"},
-	{"GET /api/wait/hit", []string{heldProduce}, "GET /api/wait/hit?rule=hold+api=Produce+times=1"},
+	{"GET /api/wait/hit", []string{heldProduce}, "GET /api/wait/hit?rule=hold+api=Produce+topic=orders+times=1"},
 	{"POST /api/records", nil, `POST /api/records {"topic": "orders", "value": "o", "transaction": "commit"}`},
 	{"POST /api/records", []string{"DELETE /api/faults", heldProduce}, sendOrder},
 	{"POST /api/records/{end}", []string{openOrder}, "POST /api/records/commit"},

@@ -96,8 +96,10 @@ func (a *Attempt) AwaitHit(id string) {
 	a.control(http.MethodGet, "/"+id+"/hits?wait=1&timeout=30s", "", new(any))
 }
 
-// EndFault removes a rule, whose fault must have happened.
-func (a *Attempt) EndFault(id string) { a.control(http.MethodPost, "/"+id+"/end", "{}", new(any)) }
+// EndFault removes a rule, whose fault must have happened. The attempt goes on, and its own checks show what the rule has hit.
+func (a *Attempt) EndFault(id string) {
+	a.control(http.MethodPost, "/"+id+"/end?early=true", "{}", new(any))
+}
 
 // RemoveFault removes a rule, whether or not its fault has happened.
 func (a *Attempt) RemoveFault(id string) {

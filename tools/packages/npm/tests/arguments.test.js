@@ -33,7 +33,7 @@ test('an argument that a method cannot use is an error, and the call has no effe
 
 test('a method can be a callback', async t => {
   const kafka = await oncelog.start('--brokers', 1)
-  await Promise.all(['drop topic=odrers'].map(kafka.fault))
+  await Promise.all(['drop api=Produce topic=odrers'].map(kafka.fault))
   await assert.rejects(kafka.endFaults(t), /never happened/)
   await kafka.stop(t)
 })

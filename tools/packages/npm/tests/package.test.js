@@ -22,7 +22,7 @@ test('what is missing is named', async () => {
 test('stop fails if a fault has not happened, and ends the broker', async () => {
   const kafka = await oncelog.start()
   await assert.rejects(kafka.fault('loose-response'), /lose-response/)
-  await kafka.fault('drop topic=odrers')
+  await kafka.fault('drop api=Produce topic=odrers')
   await assert.rejects(kafka.stop(), /never happened/)
   assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })
 })
@@ -32,7 +32,7 @@ test('await using stops the broker at the end of its block, and fails if a fault
   await assert.rejects(async () => {
     await using kafka = await oncelog.start()
     pid = kafka.pid
-    await kafka.fault('drop topic=odrers')
+    await kafka.fault('drop api=Produce topic=odrers')
   }, /never happened/)
   assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
 })

@@ -167,7 +167,7 @@ def test_a_frozen_broker_does_not_hold_back_a_failure(pytester):
 def test_ctrl_c_does_not_judge_a_fault(pytester):
     pytester.makepyfile("""
         def test_interrupted(kafka):
-            kafka.fault("drop api=Produce")
+            kafka.fault("drop api=Produce topic=orders")
             raise KeyboardInterrupt
     """)
     result = pytester.runpytest_subprocess()

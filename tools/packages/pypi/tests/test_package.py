@@ -96,7 +96,7 @@ class TestNeverRejected:
 
 def test_a_fault_that_never_happens_fails_the_block():
     with pytest.raises(AssertionError, match="never happened"), oncelog.start() as kafka:
-        kafka.fault("drop topic=odrers")
+        kafka.fault("drop api=Produce topic=odrers")
 
 
 @pytest.mark.oncelog("--topic", "orders")

@@ -106,7 +106,7 @@ class FaultsTest {
 
     /** Asserts that faults and reads reach the broker at an address. */
     private static void assertControls(Broker kafka, String address) throws Exception {
-        kafka.fault("error api=Produce code=INVALID_RECORD");
+        kafka.fault("error api=Produce topic=orders code=INVALID_RECORD");
         assertThatThrownBy(() -> Brokers.writeAndReadAll(address, "rejected")).hasCauseInstanceOf(InvalidRecordException.class);
         List<String> stored = Brokers.writeAndReadAll(address, "stored");
         assertThat(kafka.records("orders")).map(StoredRecord::value).isEqualTo(stored);
@@ -219,7 +219,7 @@ class FaultsTest {
 
         @Test
         void misspellsATopic(@Oncelog Broker kafka) throws Exception {
-            kafka.fault("drop topic=odrers");
+            kafka.fault("drop api=Produce topic=odrers");
         }
     }
 

@@ -118,7 +118,7 @@ class FaultScopeTest {
         static void inject(@Oncelog Broker broker) throws Exception {
             kafka = broker;
             kafka.fault(rejecting("all"));
-            kafka.fault("drop topic=unused");
+            kafka.fault("drop api=Produce topic=unused");
         }
 
         @RepeatedTest(2)
@@ -151,7 +151,7 @@ class FaultScopeTest {
 
         @Test
         void bFailsOnceForARuleThatMissed(@Oncelog Broker kafka) throws Exception {
-            kafka.fault("drop topic=unused");
+            kafka.fault("drop api=Produce topic=unused");
             AssertionError failure = assertThrows(AssertionError.class, kafka::endFaults);
             assertTrue(failure.getMessage().contains("never happened"), failure.getMessage());
         }
@@ -217,7 +217,7 @@ class FaultScopeTest {
         @Test
         void misses(@Oncelog Broker kafka) throws Exception {
             BOTH.await(1, TimeUnit.MINUTES);
-            kafka.fault("drop topic=missed");
+            kafka.fault("drop api=Produce topic=missed");
             BOTH.await(1, TimeUnit.MINUTES);
             BOTH.await(1, TimeUnit.MINUTES);
         }
