@@ -153,14 +153,17 @@ func (w *idling) explain(ctx context.Context, g *idle.Group, fact string) []stri
 	r := &reading{Reading: w.last.readings[g.Name], cluster: w.Cluster}
 	sentences := []string{"group " + r.missing(ctx)}
 	w.examiner = r.examiner
-	if g.Connected && len(g.Unread) == 1 && r.lacksOnlyLast(ctx, g.Unread[0]) {
+	if g.Connected && len(g.Unread) == 1 && w.lacksOnlyLast(ctx, r.Reading, g.Unread[0]) {
 		sentences = append(sentences, "If the service skips a bad record without a commit, send a good record after it")
 	}
 	return sentences
 }
 
-// lacksOnlyLast reports whether the group has committed all records of p's topic but one.
-func (r *reading) lacksOnlyLast(ctx context.Context, p progress.Place) bool {
+// lacksOnlyLast reports whether a group has committed all records of p's topic but one, which it was sent.
+func (w *idling) lacksOnlyLast(ctx context.Context, r *progress.Reading, p progress.Place) bool {
+	if fetches := w.last.partitions[p]; fetches == nil || !fetches.WasSent(r.Group, max(r.At[p], fetches.Start)) {
+		return false
+	}
 	read, all, exact := r.Count(ctx, p.Topic)
 	return exact && read == all-1
 }

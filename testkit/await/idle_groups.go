@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,7 +62,7 @@ func (g *surveyedGroup) addMembers(ctx context.Context, places []progress.Place)
 		return err
 	}
 	isConnected := func(m progress.Member) bool { return !report.Sessions[m.ID].Closed }
-	isFetched := func(p progress.Place) bool { return g.partitions[p].IsFetchedBy(g.Name) } // after a fault has closed the other connection
+	isFetched := func(p progress.Place) bool { return g.partitions[p].IsFetchedBy(g.Name, true) } // after a fault has closed the other connection
 	if g.Connected = slices.ContainsFunc(g.described.Members, isConnected) || slices.ContainsFunc(places, isFetched); !g.Connected {
 		return nil
 	}
@@ -76,13 +77,14 @@ func (g *surveyedGroup) addMembers(ctx context.Context, places []progress.Place)
 func (g *surveyedGroup) addTopics(places []progress.Place) {
 	g.Topics = slices.AppendSeq(g.Topics, maps.Keys(g.Past.Of(g.Name).Moved))
 	for _, p := range places {
-		if g.partitions[p].HadMember(g.Name, len(g.described.Members) > 0, g.Past) {
-			g.Topics = append(g.Topics, p.Topic)
+		isAssigned := g.partitions[p].IsFetchedBy(g.Name, false)
+		if isAssigned || g.partitions[p].HadMember(g.Name, len(g.described.Members) > 0, g.Past) {
+			g.Topics, g.Connected = append(g.Topics, p.Topic), g.Connected || isAssigned
 		}
 	}
 	g.Topics = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(g.Topics))), func(topic string) bool {
-		_, hasOffsets := g.committed[g.Name].Fetched[topic]
-		return !g.HasTopic(topic) || protocol.IsChangelog(topic) && !hasOffsets
+		isOwnState := protocol.IsChangelog(topic) && strings.Contains(topic, "__"+g.Name+"--") // Quix Streams commits nothing there
+		return !g.HasTopic(topic) || isOwnState
 	})
 	g.places = slices.DeleteFunc(slices.Clone(places), func(p progress.Place) bool { return !slices.Contains(g.Topics, p.Topic) })
 }
@@ -144,12 +146,23 @@ func (g *surveyedGroup) addPartition(ctx context.Context, r *progress.Reading, p
 		}
 	}
 	if isUnread {
-		isUnread, err = hasRecordBeyond(ctx, r, p, gaps)
+		isUnread, err = hasRecordBeyond(ctx, r, p, g.withLateCommit(p, gaps))
 	}
 	if isUnread {
 		g.Unread = append(g.Unread, p)
 	}
 	return err
+}
+
+// withLateCommit adds a gap for the records that a running consumer has committed, and will not get again, although a late
+// request has moved the offset back.
+func (g *surveyedGroup) withLateCommit(p progress.Place, gaps []idle.Gap) []idle.Gap {
+	highest := g.Past.Of(g.Name).Highest[p]
+	wentBack := 0 <= g.offsetIn(p) && g.offsetIn(p) < highest.Offset && highest.Offset <= g.partitions[p].End
+	if !wentBack || !g.Connected || g.partitions[p].HasBegunAnew(g.Name, highest.At) {
+		return gaps
+	}
+	return append([]idle.Gap{{End: highest.Offset}}, gaps...)
 }
 
 // hasRecordBeyond reports whether a partition in which a group has records left has one outside of the gaps.
@@ -159,7 +172,7 @@ func hasRecordBeyond(ctx context.Context, r *progress.Reading, p progress.Place,
 	}
 	next, err := r.FirstRecord(ctx, p, r.At[p])
 	for _, gap := range gaps {
-		if err == nil && gap.First <= next && next < gap.End {
+		if err == nil && !gap.IsShared && gap.First <= next && next < gap.End {
 			next, err = r.FirstRecord(ctx, p, gap.End)
 		}
 	}
@@ -183,7 +196,7 @@ func (g *surveyedGroup) skipAdvice(ctx context.Context, gap idle.Gap) string {
 
 // addUnplaced sets g.Unplaced. A member that has not fetched within fetchTimeout is taken to be paused.
 func (g *surveyedGroup) addUnplaced(ctx context.Context) error {
-	if !g.Connected || g.Rebalancing || g.Now.Sub(time.Unix(0, g.Past.Of(g.Name).Changed)) >= fetchTimeout {
+	if !g.Connected || g.described.State != progress.Stable || g.Now.Sub(time.Unix(0, g.Past.Of(g.Name).Changed)) >= fetchTimeout {
 		return nil
 	}
 	request := kmsg.NewPtrDescribeGroupsRequest()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/internal/sleep"
 )
@@ -118,7 +120,8 @@ func TestIdleWaitsForAServiceThatIsAbsent(t *testing.T) {
 		{name: "it never comes", ends: timeout, fails: "no group has read orders|" + ignore + "orders"},
 		{name: "it reads another topic", workers: []worker{secondStage}, ends: timeout, fails: "no group has read orders|group retries reads retry"},
 		{name: "it only produces", steps: func(p *plant) { p.beat("dead", time.Hour) }, ends: timeout, fails: "no consumer has joined|with a count"},
-		{name: "the first stage crashes", workers: []worker{{onRecord: crashes}}, ends: timeout, fails: "group billing has committed 0 of 1 record"},
+		{name: "the first stage crashes", workers: []worker{{onRecord: crashes}}, ends: timeout,
+			fails: "group billing has committed 0 of 1 record|seems to have exited|!earlier test|!" + ignore},
 		{name: "the first stage is killed", workers: []worker{{onRecord: dies}}, ends: timeout, fails: "group billing has committed 0 of 1 record"},
 		{name: "a later stage crashes", workers: []worker{firstStage, crashing}, ends: timeout, fails: "group retries has committed 0 of 1"},
 		{name: "a later stage is killed", workers: []worker{firstStage, dying}, ends: timeout, fails: "group retries has committed 0 of 1"},
@@ -180,6 +183,8 @@ func TestIdleWaitsForAllWork(t *testing.T) {
 		{name: "quick work", workers: []worker{{}}, ends: quiet, receipts: 1},
 		{name: "slow work", workers: []worker{{work: 3 * sec}}, ends: 3*sec + quiet, receipts: 1},
 		{name: "retry topics", workers: retries, ends: 6*sec + quiet, receipts: 1},
+		{name: "a topic that is only named like a changelog", ends: 3*sec + quiet, receipts: 1,
+			workers: []worker{{to: "sales-changelog"}, {group: "audit", from: "sales-changelog", work: 3 * sec}}},
 		{name: "a back-off of minutes", workers: []worker{firstStage, secondStage.with(func(w *worker) { w.work = time.Hour })},
 			ends: timeout, fails: "group retries|" + ignore + "retries"},
 		{name: "which is ignored", workers: []worker{firstStage, secondStage.with(func(w *worker) { w.work = time.Hour })},
@@ -203,6 +208,19 @@ func TestIdleWaitsForAllWork(t *testing.T) {
 			client := p.stage.client(kgo.TransactionalID("pay"), kgo.TransactionTimeout(10*time.Minute))
 			p.must(client.BeginTransaction())
 			p.must(client.ProduceSync(p.ctx, &kgo.Record{Topic: "dead"}).FirstErr())
+		}},
+		{name: "a late commit moves the offset back", workers: []worker{{}}, ends: 2 * sec, receipts: 2, steps: func(p *plant) {
+			p.server.Fault(p, "duplicate api=OffsetCommit group=billing after=5s")
+			p.send("tea", "rice")
+			time.Sleep(5 * sec)
+		}},
+		{name: "so a restart repeats the record", ends: 3*sec + quiet, receipts: 3, steps: func(p *plant) {
+			first := p.start(worker{})
+			p.server.Fault(p, "duplicate api=OffsetCommit group=billing after=5s")
+			p.send("tea", "rice")
+			p.idle()
+			first.stop()
+			p.start(worker{work: 3 * sec})
 		}},
 		{name: "a repeated commit", workers: []worker{{}}, ends: quiet, receipts: 1, steps: func(p *plant) {
 			p.send("tea")
@@ -265,6 +283,13 @@ func TestIdleAfterAFixture(t *testing.T) {
 	runIdleCases(t, []idleCase{
 		{name: "one topic is read", steps: loading(&worker{late: 5 * sec}, order, old), ends: 5*sec + quiet, receipts: 1},
 		{name: "none is", steps: loading(&worker{from: "receipts", to: "-"}, order, old), ends: timeout, fails: "no group has read dead, orders"},
+		{name: "the groups of a running application join again", ends: 7*sec + quiet, receipts: 1, steps: func(p *plant) {
+			byName := kgo.MaxVersions(kversion.V3_0_0()) // franz-go keeps the ID of a deleted topic
+			p.start(firstStage.with(func(w *worker) { w.options = []kgo.Opt{kgo.HeartbeatInterval(sec), byName} }))
+			p.start(secondStage.with(func(w *worker) { w.options = []kgo.Opt{kgo.HeartbeatInterval(7 * sec), byName} }))
+			p.must(p.server.WaitForMembers(p.ctx, "retries", 1))
+			p.load(order, `{"topic": "retry"}`)
+		}},
 		{name: "its offsets are no service", steps: loading(nil, order, offset), ends: timeout, fails: "no group has read orders"},
 		{name: "nor a skip", steps: loading(&worker{}, order, order, offset), ends: quiet, receipts: 1},
 		{name: "nor a group that owes", steps: loading(&worker{group: "other"}, order, order, offset), ends: quiet, receipts: 2},
@@ -282,6 +307,18 @@ func (p *plant) commitPosition(client *kgo.Client, offset int64) {
 	request.Topics[0].TopicID = topics["orders"].ID
 	_, err = request.RequestWith(p.ctx, client)
 	p.must(err)
+}
+
+// startTogether starts workers with one client id, which are all assigned their partitions before the first one fetches.
+func (p *plant) startTogether(workers ...worker) {
+	pause := kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+		sleep.For(ctx, sec/10)
+		return offsets, nil
+	})
+	for _, w := range workers {
+		p.start(w.with(func(w *worker) { w.client, w.options = "rdkafka", append(slices.Clip(w.options), pause) }))
+	}
+	time.Sleep(sec / 2)
 }
 
 func TestIdleFailsEarlyForASkippedRecord(t *testing.T) {
@@ -315,6 +352,17 @@ func TestIdleFailsEarlyForASkippedRecord(t *testing.T) {
 			p.start(worker{group: "audit", client: "rdkafka", to: "-", options: []kgo.Opt{latest}})
 			p.start(worker{client: "rdkafka", options: []kgo.Opt{latest}})
 			time.Sleep(sec / 10)
+			p.send("rice")
+		}},
+		{name: "one of them", fails: "one of the groups audit, billing, which share the client id rdkafka, has skipped offset 0", receipts: 1,
+			steps: func(p *plant) {
+				p.send("tea")
+				p.startTogether(worker{group: "audit", to: "-"}, late)
+				p.send("rice")
+			}},
+		{name: "or neither", ends: quiet, receipts: 2, steps: func(p *plant) {
+			p.send("tea")
+			p.startTogether(worker{group: "audit", to: "-"}, worker{})
 			p.send("rice")
 		}},
 		{name: "a wait before the send", workers: []worker{late}, steps: sendWhenIdle, ends: quiet, receipts: 1},

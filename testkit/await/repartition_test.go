@@ -49,7 +49,7 @@ func TestAWaitFollowsRepartitionTopics(t *testing.T) {
 		"orders repartition__bank--orders--a changelog__bank--orders--default",
 		"orders bank-c-repartition bank-a-repartition bank-b-repartition orders-retry",
 	}) {
-		expectNotes(t, func(s stage, _ *notebook) {
+		expectNotes(t, func(s stage, notes *notebook) {
 			s.must(s.server.EnsureTopic(s.Context(), "bank-eu-a-repartition", 1)) // of another group
 			s.write("bank-eu-a-repartition")
 			chain := strings.Fields(topics)
@@ -57,8 +57,12 @@ func TestAWaitFollowsRepartitionTopics(t *testing.T) {
 			for _, want := range []string{"0", "00"} {
 				s.produce(s.client(), 1)
 				s.must(s.waitFor("bank")(s.Context()))
-				if got := s.keys(chain[len(chain)-1], 0); got != want {
+				last := chain[len(chain)-1]
+				if got := s.keys(last, 0); got != want {
 					s.Errorf("%s: the results are %q, want %q", topics, got, want)
+				}
+				if isOwnState := strings.HasPrefix(last, "changelog__"); strings.Contains(notes.take(), "has not committed all") == isOwnState {
+					s.Errorf("%s: the read must have a note unless %s is the state of the group", topics, last)
 				}
 			}
 		})

@@ -36,6 +36,18 @@ func TestAReadWithARuleFindsTheDuplicate(t *testing.T) {
 	}
 }
 
+func TestAReadWithARuleWaitsForAConsumerWithAssign(t *testing.T) {
+	t.Parallel()
+	inPlant(t, "", func(p *plant) {
+		p.start(careless.with(func(w *worker) { w.assigns, w.work = true, 3*sec }))
+		p.send("rice")
+		p.idle()
+		p.server.Fault(p, "lose-response api=Produce topic=receipts")
+		p.send("tea")
+		p.read(3)
+	})
+}
+
 // read returns how long a read of receipts takes, and its notes.
 func (p *plant) read(want int) (time.Duration, string) {
 	p.Helper()

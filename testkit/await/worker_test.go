@@ -40,7 +40,7 @@ func inPlantOf(t *testing.T, brokers int, settings string, test func(*plant)) {
 			name, value, _ := strings.Cut(pair, "=")
 			options.Properties[name] = value
 		}
-		for topic := range strings.FieldsSeq("orders receipts retry retry2 dead beats prices") {
+		for topic := range strings.FieldsSeq("orders receipts retry retry2 dead beats prices sales-changelog") {
 			options.Topics = append(options.Topics, broker.NewTopic{Name: topic, Partitions: 1})
 		}
 		ctx, cancel := context.WithCancel(t.Context())

@@ -2,11 +2,13 @@ package idle
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
 )
@@ -29,14 +31,15 @@ type Obstacle struct {
 // Decide returns the first reason why a wait that was called at the given time cannot end yet, or nil. A cause comes before its
 // effects.
 func Decide(f *Facts, called time.Time) *Obstacle {
-	return first(skipped(f), stalled(f), unready(f), behind(f, true), openTransaction(f), unreadInput(f), noConsumer(f), retrying(f), busy(f, called))
+	return first(skipped(f), stalled(f), unready(f), behind(f, true), openTransaction(f), unreadInput(f), noConsumer(f),
+		rejoining(f), retrying(f), busy(f, called))
 }
 
 // DecideRead is like Decide for a read. It waits only for connected groups and for faults, and its quiet period can begin before
 // the call.
 func DecideRead(f Facts) *Obstacle {
 	f.Groups = slices.DeleteFunc(slices.Clone(f.Groups), func(g Group) bool { return !g.Connected })
-	return first(stalled(&f), unready(&f), behind(&f, false), retrying(&f), busy(&f, time.Time{}))
+	return first(stalled(&f), unready(&f), behind(&f, false), rejoining(&f), retrying(&f), busy(&f, time.Time{}))
 }
 
 // first returns the first obstacle that is not nil. If several end by themselves, it gets the latest of their times.
@@ -58,9 +61,15 @@ func skipped(f *Facts) *Obstacle {
 		if s == nil {
 			continue
 		}
-		o := &Obstacle{Text: fmt.Sprintf("group %s has skipped offset %d of %s: %s", g.Name, s.Offset, s.Place, s.cause())}
+		who := "group " + g.Name
+		if s.IsShared {
+			who = fmt.Sprintf("one of the groups %s, which share the client id %s,", phrase.FirstOf(s.After.Candidates, maxNamed), s.After.Client)
+		}
+		o := &Obstacle{Text: fmt.Sprintf("%s has skipped offset %d of %s: %s", who, s.Offset, s.Place, s.cause())}
 		o.Final = s.IsFinal(f.Now)
-		o.Advice = []string{s.Advice, f.IgnoreAdvice(g.Name)}
+		if o.Advice = []string{s.Advice, f.IgnoreAdvice(g.Name)}; s.IsShared {
+			o.Advice[1] = "To see which, give each its own client id"
+		}
 		return o
 	}
 	return nil
@@ -120,6 +129,17 @@ func retrying(f *Facts) *Obstacle {
 	return o
 }
 
+// rejoining allows the members from before a reset the time to notice it. They do so with their next heartbeat, if they still run.
+func rejoining(f *Facts) *Obstacle {
+	for _, group := range slices.Sorted(maps.Keys(f.Past.Former)) {
+		if f.Now.Sub(f.Past.Former[group]) < fetching.HoldTime {
+			text := fmt.Sprintf("group %s had members before the reset, which may still join again", group)
+			return &Obstacle{Text: text, Advice: []string{"Allow a longer timeout", f.IgnoreAdvice(group)}}
+		}
+	}
+	return nil
+}
+
 func (f *Facts) since(t time.Time) string { return diagnosis.Seconds(max(f.Now.Sub(t), 0)) }
 
 func unready(f *Facts) *Obstacle {
@@ -150,9 +170,14 @@ func behind(f *Facts, blocked bool) *Obstacle {
 		}
 		o := &Obstacle{Text: fmt.Sprintf("group %s has not committed all records of %s", g.Name, left[0]), Behind: &f.Groups[i]}
 		if !g.Connected {
-			o.Advice = []string{fmt.Sprintf("If %s belongs to an earlier test, stop its consumers, and then clear the broker", g.Name)}
+			o.Advice = []string{"The service seems to have exited, so read its output"}
 		}
-		o.Advice = append(o.Advice, f.IgnoreAdvice(g.Name))
+		if !g.Connected && len(f.Groups) > 1 {
+			o.Advice = append(o.Advice, fmt.Sprintf("If %s belongs to an earlier test, stop its consumers, and then clear the broker", g.Name))
+		}
+		if len(f.Groups) > 1 || g.Connected { // otherwise it can only be the service
+			o.Advice = append(o.Advice, f.IgnoreAdvice(g.Name))
+		}
 		return o
 	}
 	return nil

@@ -25,9 +25,10 @@ func (p *Partition) reader(group string) *readers.Reader {
 	return new(readers.Reader)
 }
 
-// IsFetchedBy reports whether a connection on which a group has fetched p is open.
-func (p *Partition) IsFetchedBy(group string) bool {
-	isOpen := func(r *readers.Range) bool { return !r.Share && r.Closed == 0 }
+// IsFetchedBy reports whether a connection on which a group has fetched p is open: that of a member or, if asMember is false, that
+// of a consumer with assign().
+func (p *Partition) IsFetchedBy(group string, asMember bool) bool {
+	isOpen := func(r *readers.Range) bool { return !r.Share && r.Closed == 0 && (r.Member != "") == asMember }
 	return slices.ContainsFunc(p.reader(group).Ranges, isOpen)
 }
 
@@ -58,6 +59,18 @@ func (p *Partition) HadMember(group string, hasMembers bool, past *Past) bool {
 	return connected > past.FirstRecord
 }
 
+// WasSent reports whether a group is known to have been sent an offset.
+func (p *Partition) WasSent(group string, offset int64) bool {
+	return len(readers.Containing(p.reader(group).Ranges, offset)) > 0
+}
+
+// HasBegunAnew reports whether a consumer of a group was assigned p, or has sought, after the given time.
+func (p *Partition) HasBegunAnew(group string, after int64) bool {
+	r := p.reader(group)
+	return slices.ContainsFunc(p.Assignments, func(a fetching.Entry) bool { return a.Group == group && a.Began.At > after }) ||
+		slices.ContainsFunc(slices.Concat(r.Ranges, r.Possible), func(r *readers.Range) bool { return r.Origin().Began.At > after })
+}
+
 // ReaderWithoutGroup returns the ID of a client without a group that has fetched p to its end, or "".
 func (p *Partition) ReaderWithoutGroup() string {
 	for _, r := range p.Readers {
@@ -78,6 +91,8 @@ type Gap struct {
 	After *readers.Range
 	// WasSent is true if an earlier consumer was sent them, and has not committed them.
 	WasSent bool
+	// IsShared is true if only one of After.Candidates has passed them, and the history does not show which.
+	IsShared bool
 }
 
 // Gaps returns the offsets that a group has passed without being sent them, or without committing them, sorted. committed is
@@ -110,6 +125,9 @@ func (p *Partition) Gaps(group string, committed int64) (gaps []Gap) {
 	if covered < passed {
 		gaps = append(gaps, Gap{First: covered, End: passed})
 	}
+	if late := p.lateStart(r, from); late != nil && len(gaps) == 0 {
+		gaps = append(gaps, Gap{First: from, End: late.First, After: late, IsShared: true})
+	}
 	for _, f := range r.Passed() {
 		if f.End > from {
 			gaps = append(gaps, Gap{First: max(f.First, from), End: f.End, After: f.After, WasSent: true})
@@ -117,6 +135,25 @@ func (p *Partition) Gaps(group string, committed int64) (gaps []Gap) {
 	}
 	slices.SortFunc(gaps, func(a, b Gap) int { return cmp.Compare(a.First, b.First) })
 	return gaps
+}
+
+// lateStart returns a range that may be r's, and has begun behind the offset from, if that offset was sent to fewer consumers
+// than there are groups with r's client id. Otherwise it returns nil.
+func (p *Partition) lateStart(r *readers.Reader, from int64) *readers.Range {
+	sent := len(readers.Containing(r.Possible, from))
+	for _, late := range r.Possible {
+		isContinued := func(before *readers.Range) bool {
+			return before != late && before.Closed != 0 && before.First <= late.First && late.First <= before.End
+		}
+		hasOffset := func(group string) bool {
+			return p.setByHand(group) > from || p.WasSent(group, from)
+		}
+		if late.First > from && sent < len(late.Candidates) && !slices.ContainsFunc(r.Possible, isContinued) &&
+			!slices.ContainsFunc(late.Candidates, hasOffset) {
+			return late
+		}
+	}
+	return nil
 }
 
 // setByHand returns the highest offset that a fixture or an administrator has given a group, or 0.

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -66,20 +67,26 @@ type Past struct {
 	First   Activity // the first since the mark that was passed to PastOf, unless the test began later
 
 	Groups  map[string]*GroupPast
+	Former  map[string]time.Time     // the groups that had members at a reset, and have had none since, with its time
 	Written map[progress.Place]int64 // the newest offset that a client other than send has written
 
 	scope        *Scope
 	offsets      map[groupPlace]int64 // the newest committed ones
+	hasMembers   map[string]bool      // by group
 	transactions map[string]bool      // the transactional IDs whose present transaction is part of the work
 }
 
 // A GroupPast holds what the events show of a group.
 type GroupPast struct {
-	Changed int64           // when its members last changed, in Unix nanoseconds; 0 if they have not
-	Removed int64           // when it last lost a member, also before the test began; 0 if it has not
-	Expired bool            // that member has timed out
-	Moved   map[string]bool // the topics in which it has committed a new offset, or acknowledged records
+	Changed int64                     // when its members last changed, in Unix nanoseconds; 0 if they have not
+	Removed int64                     // when it last lost a member, also before the test began; 0 if it has not
+	Expired bool                      // that member has timed out
+	Moved   map[string]bool           // the topics in which it has committed a new offset, or acknowledged records
+	Highest map[progress.Place]Commit // the highest offsets that it has committed outside of transactions
 }
+
+// A Commit is an offset, and when it was last committed as a new one, in Unix nanoseconds.
+type Commit struct{ Offset, At int64 }
 
 type groupPlace struct {
 	group string
@@ -92,12 +99,13 @@ func PastOf(events iter.Seq[*event.Event], scope *Scope, began, mark Stamp) *Pas
 	p := &Past{
 		Began: lastClear(events, began), FirstRecord: math.MaxInt64, Groups: map[string]*GroupPast{}, Written: map[progress.Place]int64{},
 		scope: scope, offsets: map[groupPlace]int64{}, transactions: map[string]bool{},
+		Former: map[string]time.Time{}, hasMembers: map[string]bool{},
 	}
 	hadRequests := false // the events reach back before the test
 	for e := range events {
 		isOfTest := stampOf(e).After(p.Began)
 		hadRequests = hadRequests || !isOfTest && (e.Kind == event.Request || e.Kind == event.Append)
-		if !p.isActivity(e) {
+		if p.followMembers(e); !p.isActivity(e) {
 			continue
 		}
 		if p.addAny(e, mark); isOfTest {
@@ -118,6 +126,23 @@ func lastClear(events iter.Seq[*event.Event], known Stamp) Stamp {
 		}
 	}
 	return known
+}
+
+// followMembers updates p.Former.
+func (p *Past) followMembers(e *event.Event) {
+	switch {
+	case e.Kind == event.Group && e.State != "" && !p.scope.Ignores(e.Group):
+		if p.hasMembers[e.Group] = e.State != "Empty" && e.State != progress.Dead; p.hasMembers[e.Group] {
+			delete(p.Former, e.Group)
+		}
+	case e.Kind == event.Broker && e.State == "reset":
+		for group, had := range p.hasMembers {
+			if had {
+				p.Former[group] = time.Unix(0, e.At)
+			}
+		}
+		clear(p.hasMembers)
+	}
 }
 
 // addAny records an activity, which can be older than the test.
@@ -172,13 +197,17 @@ func (p *Past) addOfTest(e *event.Event) {
 	case event.Group:
 		p.group(e.Group).Changed = e.At
 	case event.Commit, event.Delivery:
-		p.group(e.Group).Moved[e.Topic] = true
+		g, place := p.group(e.Group), progress.Place{Topic: e.Topic, Partition: e.Partition}
+		g.Moved[e.Topic] = true
+		if e.Kind == event.Commit && e.TransactionalID == "" && e.Offset >= g.Highest[place].Offset {
+			g.Highest[place] = Commit{e.Offset, e.At}
+		}
 	}
 }
 
 func (p *Past) group(name string) *GroupPast {
 	if p.Groups[name] == nil {
-		p.Groups[name] = &GroupPast{Moved: map[string]bool{}}
+		p.Groups[name] = &GroupPast{Moved: map[string]bool{}, Highest: map[progress.Place]Commit{}}
 	}
 	return p.Groups[name]
 }

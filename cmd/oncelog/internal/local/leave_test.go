@@ -46,6 +46,7 @@ const (
 // departures lists the requests for the operations whose sample in operations is missing, does not wait, or cannot be repeated.
 var departures = []departure{
 	{"POST /api/clear", nil, "POST /api/clear"},
+	{"GET /api/wait/idle", []string{processor}, "GET /api/wait/idle"},
 	{"GET /api/wait/records", nil, "GET /api/wait/records?topic=orders&count=99"},
 	{"GET /api/wait/group", nil, "GET /api/wait/group?group=billing&topic=orders"},
 	{"GET /api/wait/group", []string{processor}, "GET /api/wait/group?group=billing-{n}&topic=orders"},
