@@ -2,7 +2,6 @@ package io.github.oncelog;
 
 import io.github.oncelog.internal.EmbeddedFinder;
 import java.lang.annotation.Annotation;
-import java.lang.reflect.Modifier;
 import java.util.List;
 import java.util.Optional;
 import java.util.ServiceLoader;
@@ -21,9 +20,8 @@ final class Embedded {
 
     /** Reports whether a test class, or the class in which it is nested, has {@code @EmbeddedKafka}. */
     static boolean isDeclared(Class<?> type) {
-        boolean nested = type.isMemberClass() && !Modifier.isStatic(type.getModifiers());
         return ANNOTATION.isPresent()
-                && (AnnotationSupport.isAnnotated(type, ANNOTATION.get()) || nested && isDeclared(type.getEnclosingClass()));
+                && (AnnotationSupport.isAnnotated(type, ANNOTATION.get()) || Flags.isNested(type) && isDeclared(type.getEnclosingClass()));
     }
 
     /** Reports whether a test runs in a class with {@code @EmbeddedKafka}. That class can also have inherited a nested class. */

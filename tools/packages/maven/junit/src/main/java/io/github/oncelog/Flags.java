@@ -21,8 +21,12 @@ final class Flags {
 
     /** Returns the flags of a test class, or of the class in which it is nested. */
     static Optional<List<String>> ofClass(Class<?> type) {
-        boolean nested = type.isMemberClass() && !Modifier.isStatic(type.getModifiers());
-        return of(type).or(() -> nested ? ofClass(type.getEnclosingClass()) : Optional.empty());
+        return of(type).or(() -> isNested(type) ? ofClass(type.getEnclosingClass()) : Optional.empty());
+    }
+
+    /** Reports whether the tests of a class run within those of its enclosing class. */
+    static boolean isNested(Class<?> type) {
+        return type.isMemberClass() && !Modifier.isStatic(type.getModifiers());
     }
 
     /** Reports whether a constructor or a method of a class has a parameter with the annotation and without flags. */

@@ -19,7 +19,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
  *
  * <p>All tests of a JVM with the same {@link #flags} share one broker, because Spring and Quarkus keep their connections from one
  * test class to the next. It ends with the JVM. If a test fails, the problems that the broker has found during that test
- * are added to the failure as a suppressed exception.
+ * are added to the failure as a suppressed exception. While a class runs, the listeners and the Kafka Streams of Spring's other cached
+ * contexts are stopped.
  *
  * <p>In a class with Spring's {@code @EmbeddedKafka}, the annotation without flags refers to the embedded broker. This requires
  * oncelog-spring. Without it, the annotation starts a second broker, and prints a note.
@@ -34,8 +35,8 @@ public @interface Oncelog {
      * Returns additional flags for {@code oncelog dev}, such as {@code {"--brokers", "3"}}. Each distinct list has its own broker.
      *
      * <p>A parameter without flags gets the broker of its class. Flags on a parameter do not change the properties of Spring and
-     * Quarkus. Spring keeps one application context for each list. Quarkus keeps one application, so its test classes must all
-     * have the same flags.
+     * Quarkus. Classes with different lists get different contexts of Spring. Quarkus keeps one application, so its test classes
+     * must all have the same flags.
      */
     String[] flags() default {};
 }

@@ -29,6 +29,7 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
             Frameworks.publish(testClass, flags.orElse(List.of()));
             noteSecondBroker(context, broker);
         }
+        Frameworks.stopCachedConsumers(testClass);
         beginFaults(context);
     }
 
@@ -39,6 +40,7 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
 
     @Override
     public void beforeEach(ExtensionContext context) {
+        Frameworks.stopCachedConsumers(context.getRequiredTestClass()); // beforeAll has not run if only this method has the annotation
         beginFaults(context);
     }
 
