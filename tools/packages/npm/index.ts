@@ -11,7 +11,6 @@ import { Faults } from './faults'
 import { Problems } from './problems'
 import { program } from './program'
 import { Reads } from './reads'
-import { loadRunner } from './runners'
 import { lineOf, type NewRecord } from './send'
 
 export type { Header, NewRecord, StoredRecord }
@@ -74,9 +73,9 @@ export interface Broker {
    */
   records(topic: string, count?: number, patience?: Patience): Promise<StoredRecord[]>
   /**
-   * Injects a fault, such as `lose-response api=Produce topic=receipts`, until the test ends. The test fails if the fault has not
-   * happened by then. With a test runner other than Node's, Vitest, Jest and Mocha, call `endFaults` or `stop` after each test.
-   * It fails in a concurrent test of Vitest or Jest.
+   * Injects a fault, such as `lose-response api=Produce topic=receipts`, until the test's body ends. The test fails if the fault has
+   * not happened by then. Call it in a test or in `beforeEach`; it fails if it cannot find the end of the test.
+   * Without Node's test runner, Vitest, Jest or Mocha, the fault lasts until `endFaults` or `stop`.
    * The rules are described in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md.
    */
   fault(rule: string): Promise<void>
@@ -134,7 +133,6 @@ export async function start(...flags: string[]): Promise<Broker> {
   const banner = await Promise.race([once(createInterface(broker.stdout), 'line'), ended.then(() => undefined)])
   if (banner === undefined) throw new Error(`oncelog did not start:\n${log}`)
   broker.on('close', code => { if (code) process.stderr.write(log) })
-  await loadRunner()
   // A test that forgets to stop its broker can end all the same.
   const handles = [broker, ...broker.stdio.filter(stream => stream instanceof Socket)]
   for (const handle of handles) handle.unref()

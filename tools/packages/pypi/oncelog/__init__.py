@@ -79,9 +79,10 @@ class Broker:
         ask(self.console, "POST", "/api/send", _send.body_of(shared, values))
 
     def fault(self, rule: str) -> None:
-        """Inject a fault, such as ``lose-response api=Produce topic=receipts``, until the test ends.
+        """Inject a fault, such as ``lose-response api=Produce topic=receipts``, until the test's body ends.
 
-        The test fails if the fault has not happened by then. Without pytest, the end of ``oncelog.start`` checks that.
+        The test fails if the fault has not happened by then. Call it in a test or in its setup.
+        Without pytest or unittest, the fault lasts until the end of ``oncelog.start``, which checks it.
         The rules are described in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md.
         """
         _faults.add(self.console, rule)

@@ -108,11 +108,11 @@ public final class Broker {
      * Injects a fault, such as {@code lose-response api=Produce topic=receipts}.
      * The manual describes <a href="https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md">the rules</a>.
      *
-     * <p>The rule ends with the running test, and fails the test if the fault never happened. A rule from {@code @BeforeAll} ends
+     * <p>The rule ends with the test's body, and fails the test if the fault never happened. A rule from {@code @BeforeAll} ends
      * with the class. It affects all clients of the broker, so tests that run in parallel must name their own topics or clients.
      *
      * @throws IOException if the rule is invalid
-     * @throws IllegalStateException if the rule would belong to no test, as in the constructor of a test class
+     * @throws IllegalStateException if the rule would belong to no test, as in a constructor or in {@code @AfterEach}
      */
     public void fault(String rule) throws IOException, InterruptedException {
         FaultRule added = FaultScope.current().add(api(), rule);
