@@ -2,7 +2,7 @@
 # Called by ../test.sh: installs the artifacts from dist/packages/maven, and runs the projects in tests/ with them, outside the checkout.
 # With ALL=1, it also runs Quarkus, the oldest JUnit, and @EmbeddedKafka on the oldest and the newest Spring.
 set -euo pipefail
-: "${scratch:?}" "${examples:?}" # ../test.sh sets them
+: "${scratch:?}" "${examples:?}" "${root:?}" # ../test.sh sets them
 cd "$(dirname "$0")"
 . ./common.sh
 
@@ -71,6 +71,7 @@ done
 cp plain/src/test/java/orders/Clients.java embedded/src/test/java/orders
 
 cp "$examples/shop.jsonl" plain
+cp "$root/tools/packages/runners/maven/Cases.java" plain/src/test/java/orders
 mutual_tls plain
 sed '1s/^/package orders; /' "$examples/AgainTest.java" >plain/src/test/java/orders/AgainTest.java
 for name in first_steps two_kills; do
@@ -94,6 +95,7 @@ listener unnoticed "$mistake"
 sed -i.old '/kafka.fault/d' boot/src/test/java/unnoticed/BillingTest.java
 
 run plain
+(cd plain && "$root/tools/packages/runners/test.sh" maven)
 killed mvn surefire:test -f plain -Dtest=Waits
 
 # The jar has no program for this processor, so the documented test needs the one in PATH.

@@ -6,7 +6,7 @@ export default defineConfig({
   extends: [ts.configs.strictTypeChecked, ts.configs.stylisticTypeChecked],
   languageOptions: { parserOptions: { projectService: true } }
 }, {
-  files: ['*.mjs', 'tests/*.js'],
+  files: ['*.mjs', 'tests/*.js', 'npm/*.{js,mjs}'], // npm is in ../runners
   extends: [ts.configs.recommended],
   rules: { '@typescript-eslint/no-require-imports': 'off' } // Jest runs CommonJS
 })

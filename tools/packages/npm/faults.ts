@@ -1,6 +1,10 @@
 // The fault rules that this process has added to one broker.
 import { ask, cleanUpTimeout } from './api'
-import { atEndOfTest } from './runners'
+import { settle } from './outcomes'
+import { atEndOfBody } from './runners'
+
+/** Milliseconds that the broker may take to end a rule. No timeout of a test runner applies to that request. */
+const endTimeout = 60_000
 
 /** The active rules of the broker whose page is at an address. */
 export class Faults {
@@ -10,16 +14,13 @@ export class Faults {
 
   constructor(private readonly console: string) {}
 
-  /** Adds a rule until the current test ends. */
+  /** Adds a rule until the body of the current test ends. */
   async add(rule: string): Promise<void> {
-    const added: Promise<string> = atEndOfTest(async () => {
+    atEndOfBody(async () => {
       const [result] = await Promise.allSettled([added]) // the test may not have waited for it
       if (result.status === 'fulfilled') await this.end([result.value])
-    }).then(async () => {
-      const { id } = JSON.parse(await ask(this.console, 'POST', '/api/faults', {}, JSON.stringify({ rule }))) as { id: string }
-      this.active.add(id)
-      return id
     })
+    const added = this.askToAdd(rule)
     await added
   }
 
@@ -39,13 +40,13 @@ export class Faults {
     }))
   }
 
-  private async askToEnd(id: string, query: Record<string, string>): Promise<void> {
-    await ask(this.console, 'POST', `/api/faults/${id}/end`, query, undefined, cleanUpTimeout(this.console))
+  private async askToAdd(rule: string): Promise<string> {
+    const { id } = JSON.parse(await ask(this.console, 'POST', '/api/faults', { test: 'true' }, JSON.stringify({ rule }))) as { id: string }
+    this.active.add(id)
+    return id
   }
-}
 
-/** Waits for all requests, and fails with the messages of those that have failed. */
-async function settle(requests: Promise<void>[]): Promise<void> {
-  const problems = (await Promise.allSettled(requests)).filter(result => result.status === 'rejected')
-  if (problems.length > 0) throw new Error(problems.map(({ reason }) => (reason as Error).message).join('\n'))
+  private async askToEnd(id: string, query: Record<string, string>): Promise<void> {
+    await ask(this.console, 'POST', `/api/faults/${id}/end`, query, undefined, cleanUpTimeout(this.console) || endTimeout)
+  }
 }

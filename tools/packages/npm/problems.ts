@@ -1,6 +1,7 @@
 // Adds the problems that one broker has found to the failed tests that have used it.
 import { ask } from './api'
-import { runningTests, type Test } from './outcomes'
+import type { Test } from './outcomes'
+import { runningTests } from './runners'
 
 /** Milliseconds that the broker may take to list its problems. */
 const timeout = 5000

@@ -1,86 +1,67 @@
-// Finds the end of the current test in Node's test runner, Vitest, Jest and Mocha.
-import { AsyncResource } from 'node:async_hooks'
-import type { SuiteContext, TestContext } from 'node:test'
-import { globalHooks, inVitest, isVitestConcurrent } from './outcomes' // its hooks come first, because Mocha skips those after one that fails
+// Finds the test runner of this process, and the end of its current test.
+import { findJest } from './jest'
+import { findMocha } from './mocha'
+import { findNodeTest, followNodeTests } from './node-test'
+import { innermost, outsideOfTest, runAll, type Hook, type Runner, type Test } from './outcomes'
+import { findVitest } from './vitest'
 
-type Hook = () => Promise<void>
+// Node's runner is not kept here, because the tests of other runners can load node:test for its mocks.
+let found = findVitest() ?? findJest() ?? findMocha()
+if (found === undefined && !hasOtherRunner()) followNodeTests()
 
-/** These hooks run after the next test of Jest or Mocha, and at the latest when the process ends. */
+/** Without a test runner, these hooks run when the process ends. */
 const waiting: Hook[] = []
-
-async function runWaiting(): Promise<void> {
-  const results = await Promise.allSettled(waiting.splice(0).map(hook => hook()))
-  const failure = results.find(result => result.status === 'rejected')
-  if (failure !== undefined) throw failure.reason
-}
-
 // An unhandled rejection ends the process with an error.
-process.on('beforeExit', () => { if (waiting.length > 0) void runWaiting() })
+process.on('beforeExit', () => { void runAll(waiting) })
 
-/** Whether a test of Jest or Mocha is running. It is undefined if this package has no hooks there. */
-let inTest: boolean | undefined
-if (globalHooks !== undefined) {
-  inTest = false
-  globalHooks.beforeEach(() => { inTest = true })
-  globalHooks.afterEach(() => {
-    inTest = false
-    return runWaiting()
-  })
+/** Returns the tests that run now, without those that wait for a subtest. */
+export function runningTests(): Test[] {
+  followRunner()
+  return innermost()
 }
 
-let vitest: { onTestFinished(hook: Hook): void } | Error = new Error('Vitest is not loaded yet')
-
-/** Loads Vitest, if it runs the tests. atEndOfTest cannot wait for that, because a test may end without waiting for its fault. */
-export async function loadRunner(): Promise<void> {
-  if (!inVitest) return
-  // This is the module of the running Vitest. In its pools vmThreads and vmForks, a CommonJS package cannot import that by name.
-  const { __vitest_index__: loaded } = globalThis as { __vitest_index__?: typeof vitest }
-  const name = 'vitest' // in a variable, because only its users have it
-  // Only faults need it, so only they report that it is missing.
-  vitest = loaded ?? await import(name).catch((cause: unknown) => new Error('faults cannot import vitest', { cause })) as typeof vitest
+/** Arranges that a check runs when the body of the current test ends, and that the test fails if the check does. */
+export function atEndOfBody(check: Hook): void {
+  const test = currentTest()
+  if (test?.bodyEnded) throw new Error(outsideOfTest)
+  const checks = test?.checks ?? waiting
+  checks.push(check)
 }
 
-/** Arranges that hook runs when the current test ends, and that the test fails if the hook does. It may run twice. */
+/** Arranges that a hook runs when the current test ends. The hook must not fail. */
+// eslint-disable-next-line @typescript-eslint/require-await -- it rejects if there is no current test
 export async function atEndOfTest(hook: Hook): Promise<void> {
-  if (inVitest) {
-    afterVitest(hook)
-    return
-  }
-  if (inTest === false) throw new Error(outsideOfTest)
-  waiting.push(hook)
-  if (process.env.NODE_TEST_CONTEXT !== undefined && !('afterEach' in globalThis)) await afterNodeTest(hook)
+  const test = currentTest()
+  if (test?.after) test.after(hook)
+  else (test?.hooks ?? waiting).push(hook)
 }
 
-const outsideOfTest = 'a fault ends with its test, so add it in beforeEach, or in a test that does not run concurrently'
-const concurrentTest = 'a fault ends with its test, but Vitest does not show which of its concurrent tests has added it: ' +
-  'remove .concurrent, or give this test and its suites the option { concurrent: false }'
-
-function afterVitest(hook: Hook): void {
-  if (vitest instanceof Error) throw vitest
-  if (isVitestConcurrent()) throw new Error(concurrentTest)
-  try {
-    vitest.onTestFinished(hook)
-  } catch (cause) {
-    throw new Error(outsideOfTest, { cause })
-  }
+function followRunner(): Runner | undefined {
+  found ??= findJest() // Jest loads setupFiles before its runner
+  found?.follow?.()
+  return found
 }
 
-async function afterNodeTest(hook: Hook): Promise<void> {
-  // If the hook itself failed, Node would skip the later ones, which end the test's services. An uncaught error fails only the test.
-  const fail = AsyncResource.bind((error: unknown) => new Promise<void>(resolve => setImmediate(() => {
-    resolve()
-    throw error
-  })))
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- it must not wait, and other runners must not load it
-  const { after, before } = require('node:test') as typeof import('node:test')
-  let context = undefined as TestContext | SuiteContext | undefined
-  before(running => { context = running }) // it runs at once, and gets the test even if this is its beforeEach
-  // This runs when the caller's test or hook ends. After a hook, the test has neither passed nor failed.
-  after(async running => {
-    const { passed, error } = running as { passed?: boolean, error?: unknown }
-    if (passed === true || error) await hook().catch(fail)
-    else if ('after' in running) running.after(hook)
-  })
-  await new Promise(setImmediate)
-  if (context !== undefined && !('after' in context)) throw new Error(outsideOfTest)
+/** Returns the caller's test, or undefined in a script without a test runner. It throws if it cannot find the end of the test. */
+function currentTest(): Test | undefined {
+  const runner = followRunner()
+  if (runner !== undefined) return runner.current()
+  if (isOutsideOfJestSandbox()) {
+    throw new Error('a fault ends with its test, but a test environment or globalSetup of Jest cannot see the tests: ' +
+      'start this broker in beforeAll, for example in a file of setupFilesAfterEnv')
+  }
+  if (hasOtherRunner()) {
+    throw new Error('a fault ends with the body of its test, but oncelog cannot find a test here: ' +
+      "add it in a test or in beforeEach, and use Node's test runner, Vitest, Mocha, or Jest 30 or later")
+  }
+  return findNodeTest()?.current()
+}
+
+function isOutsideOfJestSandbox(): boolean {
+  return Object.keys(require.cache).some(name => /[\\/]jest-runtime[\\/]/.test(name))
+}
+
+/** Reports whether this looks like a test runner, or like a sandbox of Jest, although none of the known runners was found. */
+function hasOtherRunner(): boolean {
+  return 'afterEach' in globalThis || Symbol.for('jest-native-promise') in globalThis
 }

@@ -5,6 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")"
 here=$PWD
 npx eslint .
+(cd ../runners && "$here/node_modules/.bin/eslint" --config "$here/eslint.config.mjs" npm)
 node --test publish.test.mjs
 main=$(printf '%s\n' "$DIST"/*.tgz | grep -v -e -linux- -e -darwin- -e -win32-)
 own=$(ls "$DIST"/*"-$(node -p 'process.platform + "-" + process.arch')-"*.tgz)
@@ -47,12 +48,6 @@ cp "$examples/billing.mjs" .
 sed -i.old 's/topic=receipts/topic=reciepts/' lost.test.mjs
 fails 'never happened: no request matched' node --test lost.test.mjs
 
-# runs_faults SUMMARY COMMAND...: runs faults.js, of which four tests pass and three fail.
-runs_faults() {
-  fails "$@"
-  grep 'topic=odrers.*never happened' "$scratch/failed.log"
-  grep 'INVALID_RECORD.*never happened' "$scratch/failed.log"
-}
 # as_documented RUNNER FILE: runs a file with the guide's command for a test runner.
 as_documented() {
   local command
@@ -86,27 +81,16 @@ echo "const runner = require('node:test'); require('./together')(runner)" >node.
 fails 'Other tests' node --test node.js
 echo "require('./notes')(require('node:test'))" >node.js
 shows_notes node --test node.js
-echo "const runner = require('node:test'); require('./faults')(runner)" >node.js
-runs_faults '^# fail 3' node --test --test-reporter=tap node.js
 imports="import { start } from 'oncelog'; import concurrent from './concurrent.js'; import hooks from './hooks.js'"
 echo "import * as runner from 'node:test'; $imports; hooks(runner, await start()); concurrent(runner, false)" >node.mjs
 node --test node.mjs
-echo "require('oncelog').start().then(kafka => kafka.fault('drop api=Produce topic=odrers'))" >plain.js
-fails 'never happened' node plain.js
+test -z "${ALL-}" || npm install --silent --save-dev vitest@5 jest@30 mocha@12
+"$here/../runners/test.sh" npm
 if test -n "${ALL-}"; then
-  npm install --silent --save-dev vitest@5 jest@30 mocha@12
-  echo "require('./faults')({ describe, it, beforeEach, before, after })" >mocha.js
-  fails '1 failing' npx mocha mocha.js # Mocha stops at a hook that fails
-  grep -q '"after each" hook.*fails with a misspelled topic' "$scratch/failed.log"
-  echo "require('./faults')({ describe, it, beforeEach, before: beforeAll, after: afterAll })" >jest.spec.js
-  runs_faults '3 failed, 4 passed' npx jest jest.spec.js
-  echo "let late; beforeAll(() => { late = require('oncelog') }); it('imports late', async () => (await late.start()).stop())" >late.spec.js
-  npx jest late.spec.js
-  echo "import * as v from 'vitest'; import faults from './faults.js'; faults({ ...v, before: v.beforeAll, after: v.afterAll })" >vitest.spec.mjs
-  runs_faults '3 failed \| 4 passed' npx vitest run vitest.spec.mjs
-  runs_faults '3 failed \| 4 passed' npx vitest run --pool=vmThreads vitest.spec.mjs
-  sed -i.old s/faults/failures/g mocha.js jest.spec.js vitest.spec.mjs
-  sed -i.old s/beforeEach/afterEach/ mocha.js jest.spec.js
+  echo "require('./failures')({ describe, it, afterEach, before, after })" >mocha.js
+  echo "require('./failures')({ describe, it, afterEach, before: beforeAll, after: afterAll })" >jest.spec.js
+  echo "import * as v from 'vitest'; import failures from './failures.js'
+    failures({ ...v, before: v.beforeAll, after: v.afterAll })" >vitest.spec.mjs
   explains npx mocha --timeout=60000 mocha.js
   explains as_documented jest jest.spec.js
   explains as_documented vitest vitest.spec.mjs

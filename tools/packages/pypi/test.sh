@@ -7,8 +7,8 @@ here=$PWD
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 tools=$CACHE/python
 "$tools/bin/pip" install -r requirements.txt
-"$tools/bin/ruff" check --no-cache --config pyproject.toml . "$examples" "$root/examples/shipping"
-"$tools/bin/ruff" format --no-cache --config pyproject.toml --check . "$examples" "$root/examples/shipping"
+"$tools/bin/ruff" check --no-cache --config pyproject.toml . ../runners "$examples" "$root/examples/shipping"
+"$tools/bin/ruff" format --no-cache --config pyproject.toml --check . ../runners "$examples" "$root/examples/shipping"
 "$tools/bin/mypy" --cache-dir "$scratch/mypy" oncelog hatch_build.py "$root/examples/shipping/shipping.py"
 "$tools/bin/python" -B -m pytest -q -p no:cacheprovider test_hatch_build.py
 
@@ -60,6 +60,7 @@ for name in first_steps two_kills; do
 done
 pytest -q --disable-warnings -n 2 test_*.py
 killed pytest waits.py
+"$here/../runners/test.sh" pypi
 
 snippet python 'See a race' strict.md >race.py
 ONCELOG_STRICT=0 pytest -q race.py

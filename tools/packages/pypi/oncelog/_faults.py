@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
+from oncelog import _runners
 from oncelog.api import _cleanup_timeout, ask
 
 
@@ -22,9 +23,13 @@ _active: list[Rule] = []
 
 
 def add(console: str, rule: str) -> None:
-    """Add a rule to a broker."""
-    response = ask(console, "POST", "/api/faults", json.dumps({"rule": rule}).encode())
-    _active.append(Rule(console, json.loads(response)["id"]))
+    """Add a rule to a broker, until the body of the current test ends."""
+    __tracebackhide__ = True
+    at_end = _runners.find_scope()
+    response = ask(console, "POST", "/api/faults", json.dumps({"rule": rule}).encode(), test="true")
+    added = Rule(console, json.loads(response)["id"])
+    _active.append(added)
+    at_end(lambda: end([added]))
 
 
 def active() -> list[Rule]:
@@ -57,8 +62,7 @@ def end(rules: Iterable[Rule], *, early: bool = False) -> list[str]:
 def check(rules: Iterable[Rule], *, early: bool = False) -> None:
     """End the rules, and raise an AssertionError if the fault of one has not happened."""
     __tracebackhide__ = True  # pytest then shows only the message
-    if problems := end(rules, early=early):
-        raise AssertionError("\n".join(problems))
+    _runners.verify(lambda: end(rules, early=early))
 
 
 @contextmanager

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 from typing import Any
+from unittest import TestCase
 
 import pytest
 
-from oncelog import Broker, _faults, _problems, _pytest_report, _reads, start
+from oncelog import Broker, _faults, _problems, _pytest_report, _reads, _runners, start
 
 # The rules of fixtures that serve several tests.
 _shared: set[_faults.Rule] = set()
@@ -49,6 +50,15 @@ def pytest_configure(config: pytest.Config) -> None:
     """Declare the mark, and add the hooks that explain failed tests."""
     config.pluginmanager.register(_pytest_report)
     config.addinivalue_line("markers", "oncelog(*flags): flags of oncelog dev for the broker of the fixture kafka")
+    outer, _runners.pytest_takes_rules = _runners.pytest_takes_rules, False  # a test can run pytest in its own process
+    config.add_cleanup(lambda: setattr(_runners, "pytest_takes_rules", outer))
+
+
+@pytest.hookimpl(specname="pytest_runtest_setup", hookwrapper=True, tryfirst=True)
+def pytest_take_rules() -> Iterator[None]:
+    """Accept rules from now until the teardown."""
+    _runners.pytest_takes_rules = True
+    yield
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -62,6 +72,14 @@ def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]
         fixturedef.addfinalizer(lambda: _faults.check(added))
 
 
+@pytest.hookimpl(specname="pytest_runtest_call", tryfirst=True)
+def pytest_follow_unittest(item: pytest.Item) -> None:
+    """End the rules of fixtures before the tearDown of unittest, which pytest runs as a part of the test."""
+    case = getattr(item, "instance", None)
+    if isinstance(case, TestCase) and (rules := _of_test()):
+        _runners.at_end_of_body(case, lambda: _faults.end(rules))
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_call() -> None:
     """Fail a test whose fault has not happened. pytest calls this after the test, if that has passed."""
@@ -71,10 +89,11 @@ def pytest_runtest_call() -> None:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_teardown(item: pytest.Item) -> Iterator[None]:
-    """End the rules of a test that has failed or was skipped, and then those that its fixtures add as they end."""
+    """End the rules of a test that has failed or was skipped."""
+    _runners.pytest_takes_rules = False
     problems = _faults.end(_of_test())
     yield
-    if problems := problems + _faults.end(_of_test()):
+    if problems:
         item.add_report_section("teardown", "oncelog", "\n".join(problems))
     _reads.end()
 

@@ -5,6 +5,7 @@ import json
 import multiprocessing
 import os
 import subprocess
+import sys
 from urllib.request import urlopen
 
 import pytest
@@ -29,38 +30,8 @@ def write(kafka):
     finally:
         producer.close()
 
-REJECT = "error api=Produce code=INVALID_RECORD times=all"
+REJECT = "error api=Produce topic=orders code=INVALID_RECORD times=all"
 """
-
-
-def test_a_fault_ends_with_its_test(pytester):
-    pytester.makepyfile(
-        SHARED
-        + """
-def test_passes(kafka):
-    kafka.fault(REJECT)
-    with pytest.raises(Exception, match="InvalidRecord"):
-        write(kafka)
-
-def test_fails(kafka):
-    kafka.fault(REJECT)
-    write(kafka)
-
-@pytest.fixture
-def rejecting_at_the_end(kafka):
-    yield
-    kafka.fault(REJECT)
-
-def test_without_fault(kafka, rejecting_at_the_end):
-    write(kafka)
-
-def test_again_without_fault(kafka):
-    write(kafka)
-"""
-    )
-    result = pytester.runpytest_subprocess()
-    result.assert_outcomes(passed=3, failed=1)
-    result.stdout.fnmatch_lines(["FAILED *::test_fails*"])
 
 
 def test_a_fault_of_a_fixture_lasts_as_long_as_that(pytester):
@@ -92,6 +63,37 @@ class TestNeverRejected:
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(passed=4, errors=1)
     result.stdout.fnmatch_lines(["*never happened: no request matched*", "ERROR *::TestNeverRejected::*"])
+
+
+def test_a_fault_of_unittest_lasts_as_long_as_its_class_or_module(pytester):
+    shared = """
+        import unittest, oncelog
+
+        def setUpModule():
+            global kafka
+            kafka = unittest.enterModuleContext(oncelog.start())
+            kafka.fault("drop api=Produce topic=of-module")
+
+        class Test(unittest.TestCase):
+            @classmethod
+            def setUpClass(cls):
+                kafka.fault("drop api=Produce topic=of-class")
+
+            def test_passes(self):
+                pass
+
+            @classmethod
+            def tearDownClass(cls):
+                kafka.fault("drop api=Produce topic=too-late")
+    """
+    result = pytester.run(sys.executable, "-m", "unittest", pytester.makepyfile(shared).stem)
+    result.stderr.fnmatch_lines(
+        [
+            *("ERROR: tearDownClass *", "RuntimeError: a fault ends with*"),
+            *("ERROR: tearDownClass *", "*of-class*never happened*"),
+            *("ERROR: tearDownModule *", "*of-module*never happened*"),
+        ]
+    )
 
 
 def test_a_fault_that_never_happens_fails_the_block():

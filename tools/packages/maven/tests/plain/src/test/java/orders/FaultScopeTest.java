@@ -17,9 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.RepeatedTest;
@@ -30,8 +28,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 /** Checks when a rule ends, and which test it fails. Each case runs the class below it, whose tests run in the order of their names. */
 class FaultScopeTest {
     @Test
-    void aRuleEndsWithItsTest() {
-        Run.of(InAField.class).assertOneFailure(3, "on purpose");
+    void aRuleEndsWithItsTestWhateverItsThreadDoes() {
+        Run.of(InAField.class).assertOneFailure(2, "on purpose");
     }
 
     @TestMethodOrder(MethodOrderer.MethodName.class)
@@ -44,20 +42,13 @@ class FaultScopeTest {
         }
 
         @Test
-        void a() throws Exception {
-            kafka.fault(rejecting("field"));
-            assertFalse(stores(kafka, "field"));
-        }
-
-        @Test
-        void bInAnotherThread() throws Exception {
-            assertTrue(stores(kafka, "field"));
+        void aInAnotherThread() throws Exception {
             assertTimeoutPreemptively(Duration.ofMinutes(1), () -> kafka.fault(rejecting("field")));
             assertFalse(stores(kafka, "field"));
         }
 
         @Test
-        void cFails() throws Exception {
+        void bIsInterrupted() throws Exception {
             assertTrue(stores(kafka, "field"));
             kafka.fault(rejecting("field"));
             Thread.currentThread().interrupt();
@@ -65,41 +56,8 @@ class FaultScopeTest {
         }
 
         @Test
-        void dIsAbortedAndDoesNotFail() throws Exception {
-            kafka.fault(rejecting("field"));
-            Assumptions.abort();
-        }
-
-        @Test
-        void e() throws Exception {
+        void c() throws Exception {
             assertTrue(stores(kafka, "field"));
-        }
-    }
-
-    @Test
-    void aRuleOfBeforeEachMustHappenInEachTest() throws Exception {
-        Run.of(InBeforeEach.class).assertOneFailure(1, "never happened");
-        assertTrue(stores(InBeforeEach.kafka, "each"));
-    }
-
-    @TestMethodOrder(MethodOrderer.MethodName.class)
-    static class InBeforeEach {
-        static Broker kafka;
-
-        @BeforeEach
-        void inject(@Oncelog Broker broker) throws Exception {
-            kafka = broker;
-            kafka.fault(rejecting("each"));
-        }
-
-        @Test
-        void a() throws Exception {
-            assertFalse(stores(kafka, "each"));
-        }
-
-        @Test
-        void bMissesTheRule() throws Exception {
-            assertTrue(stores(kafka, "other"));
         }
     }
 

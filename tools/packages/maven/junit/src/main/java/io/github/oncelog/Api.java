@@ -47,7 +47,8 @@ final class Api {
     /** Adds a fault rule, and returns its id. */
     String addFault(String rule) throws IOException, InterruptedException {
         var json = HttpRequest.BodyPublishers.ofString("{\"rule\": " + new JsonPrimitive(rule) + "}");
-        return JsonParser.parseString(body(send(request("/api/faults").POST(json)))).getAsJsonObject().get("id").getAsString();
+        String added = body(send(request(target("/api/faults", "test", "true")).POST(json)));
+        return JsonParser.parseString(added).getAsJsonObject().get("id").getAsString();
     }
 
     /**

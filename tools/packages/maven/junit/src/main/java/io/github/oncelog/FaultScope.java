@@ -3,6 +3,7 @@ package io.github.oncelog;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The fault rules and the reads of one running test or test class. */
 final class FaultScope {
@@ -111,7 +112,7 @@ final class FaultScope {
             throw new IllegalStateException("fault() cannot be called in a constructor; call it in the test, @BeforeEach or @BeforeAll");
         }
         if (ended) {
-            throw new IllegalStateException("the test has ended; call fault() while it runs");
+            throw new IllegalStateException("a fault ends with the body of its test, so call fault() in the test or in @BeforeEach");
         }
         FaultRule added = new FaultRule(api, rule);
         rules.add(added);
@@ -119,20 +120,29 @@ final class FaultScope {
     }
 
     /**
-     * Ends all rules, even if one of them fails.
+     * Ends all rules, even if one of them fails, and refuses further ones.
      *
      * @param mustHappen whether a fault that never happened is an AssertionError
      */
-    synchronized void end(boolean mustHappen) {
+    synchronized void endBody(boolean mustHappen) {
         ended = true;
+        List<FaultRule> all = Stream.concat(rules.stream(), endedEarly.stream()).toList();
+        rules.clear();
+        endedEarly.clear();
+        all.forEach(FaultRule::end);
+        check(all, mustHappen);
+    }
+
+    /** Ends this scope. It is like {@link #endBody} for the rules that are left, and checks the reads. */
+    synchronized void end(boolean mustHappen) {
         synchronized (OPEN) {
             OPEN.remove(this);
         }
-        rules.addAll(endedEarly);
-        endedEarly.clear();
-        rules.forEach(FaultRule::end);
-        reads.forEach(TopicRead::end);
-        check(rules, mustHappen);
+        try {
+            endBody(mustHappen);
+        } finally {
+            reads.forEach(TopicRead::end);
+        }
     }
 
     private static void check(List<FaultRule> ended, boolean mustHappen) {

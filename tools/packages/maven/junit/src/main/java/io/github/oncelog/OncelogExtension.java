@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.DynamicTestInvocationContext;
@@ -16,8 +17,8 @@ import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 import org.opentest4j.TestAbortedException;
 
 /** Starts and injects the brokers of {@link Oncelog}, and ends the fault rules of each test. */
-final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback,
-        InvocationInterceptor, ParameterResolver {
+final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterTestExecutionCallback,
+        AfterEachCallback, InvocationInterceptor, ParameterResolver {
     private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(OncelogExtension.class);
 
     @Override
@@ -42,6 +43,12 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
     public void beforeEach(ExtensionContext context) {
         Frameworks.stopCachedConsumers(context.getRequiredTestClass()); // beforeAll has not run if only this method has the annotation
         beginFaults(context);
+    }
+
+    @Override
+    public void afterTestExecution(ExtensionContext context) {
+        context.getExecutionException().ifPresent(TestRun.of(context)::explain); // the end of a rule changes what the broker can explain
+        context.getStore(NAMESPACE).get(context.getUniqueId(), FaultScope.class).endBody(mustHappen(context));
     }
 
     @Override
@@ -112,12 +119,16 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
         context.getStore(NAMESPACE).put(context.getUniqueId(), FaultScope.begin(context.getUniqueId()));
     }
 
-    /** Ends the rules. A test that an assumption has aborted does not fail for a fault that never happened. */
     private static void endFaults(ExtensionContext context) {
         FaultScope scope = context.getStore(NAMESPACE).remove(context.getUniqueId(), FaultScope.class);
         if (scope != null) { // It is null if another extension has failed before the scope began.
-            scope.end(!(context.getExecutionException().orElse(null) instanceof TestAbortedException));
+            scope.end(mustHappen(context));
         }
+    }
+
+    /** A test that an assumption has aborted does not fail for a fault that never happened. */
+    private static boolean mustHappen(ExtensionContext context) {
+        return !(context.getExecutionException().orElse(null) instanceof TestAbortedException);
     }
 
     private static <T> T inScope(String id, Invocation<T> invocation) throws Throwable {

@@ -1,0 +1,3 @@
+const runner = require('@jest/globals')
+require('oncelog')
+require('./cases')({ ...runner, before: runner.beforeAll, after: runner.afterAll })

@@ -1,0 +1,3 @@
+const runner = require('node:test')
+require('oncelog')
+require('./cases')(runner)

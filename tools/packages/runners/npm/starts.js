@@ -1,0 +1,3 @@
+const oncelog = require('oncelog')
+
+module.exports = async () => { globalThis.started = await oncelog.start('--topic', 'orders') }

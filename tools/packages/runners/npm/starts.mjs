@@ -1,0 +1,3 @@
+import { start } from 'oncelog'
+
+globalThis.started = await start('--topic', 'orders')
