@@ -22,7 +22,7 @@ var errStale = errors.New("this Server is stale, because a rule has killed its b
 
 // breakBroker lets the rig kill, pause or isolate the broker that e selects, or break its disk.
 func (b *brokers) breakBroker(ctx context.Context, rule fault.Rule, e fault.Event) (string, proxy.End, error) {
-	node, err := inject.Target(ctx, b, e)
+	node, err := b.Target(ctx, e)
 	if err != nil {
 		return "", nil, err
 	}

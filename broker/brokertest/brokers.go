@@ -56,6 +56,14 @@ func (b *brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (strin
 	return b.breakBroker(ctx, rule, e)
 }
 
+// Target implements proxy.Targets.
+func (b *brokers) Target(ctx context.Context, e fault.Event) (int32, error) {
+	return inject.Target(ctx, b, e)
+}
+
+// State implements proxy.Targets.
+func (b *brokers) State(node int32) string { return b.rig.State(node) }
+
 // add appends a broker that does not run yet.
 func (b *brokers) add(node int32, options Options) *member {
 	m := &member{id: node, brokers: b, lifecycle: iomutex.New()}

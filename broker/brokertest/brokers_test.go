@@ -34,6 +34,7 @@ func inEachMode(t *testing.T, name string, test func(*testing.T, brokertest.Opti
 			options := brokertest.Options{Topics: withOrders, TCP: mode == "real"}
 			options.Properties = map[string]string{"oncelog.strict": fmt.Sprint(mode == "strict")}
 			if options.TCP {
+				options.Properties["broker.session.timeout.ms"] = "0"
 				t.Parallel()
 				test(t, options)
 				return

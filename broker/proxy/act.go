@@ -26,9 +26,12 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 	}
 	if rule.Act.Apart() {
 		if rule.At == "response" && answered {
+			if s.p.causesStall(rule) { // now, so that the fault follows the response at once
+				e.victim = s.p.survey(ctx, s.node)
+			}
 			return s.forward(ctx, e, frame, true)
 		}
-		s.p.applyBrokerFault(ctx, e.takeHit())
+		s.p.applyBrokerFault(ctx, e.takeHit(), nil)
 		return s.forward(ctx, e, frame, answered)
 	}
 	switch rule.Act {

@@ -50,18 +50,20 @@ func (p *Proxy) runImmediateRules() {
 		if err != nil {
 			return // the proxy closes
 		}
-		p.wg.Go(func() { p.applyBrokerFault(p.ctx, hit) })
+		p.wg.Go(func() { p.applyBrokerFault(p.ctx, hit, nil) })
 	}
 }
 
 // applyBrokerFault injects the hit's fault into brokers or transactions, and records the outcome. For a lasting fault,
-// it starts a goroutine that ends it.
-func (p *Proxy) applyBrokerFault(ctx context.Context, hit *fault.Hit) {
+// it starts a goroutine that ends it. surveyed is the hit's broker if the caller has called survey, and otherwise nil.
+func (p *Proxy) applyBrokerFault(ctx context.Context, hit *fault.Hit, surveyed *victim) {
 	outcome, end, err := "", End(nil), p.config.Check(hit.Rule)
 	switch {
 	case err != nil:
 	case hit.Act == fault.BumpEpoch:
 		outcome, err = p.bumpEpoch(ctx, hit.Event.TransactionalID)
+	case p.causesStall(hit.Rule):
+		outcome, end, err = p.breakWithStall(ctx, hit, surveyed)
 	default:
 		outcome, end, err = p.config.Inside.Do(ctx, hit.Rule, hit.Event)
 	}

@@ -24,7 +24,7 @@ var delayingActs = []fault.Act{fault.Delay, fault.Hold, fault.Reorder, fault.Pau
 // tracksCommit reports whether the tracker needs the request r. Any rule can affect a commit: it may delay an earlier
 // response on the same connection, or kill the broker.
 func (p *Proxy) tracksCommit(r protocol.Request) bool {
-	return slices.Contains(commitAPIs, kmsg.Key(r.Key)) && (len(p.faults.List()) > 0 || commits.Of(p.faults).HasUnconfirmed())
+	return slices.Contains(commitAPIs, kmsg.Key(r.Key)) && (len(p.faults.List()) > 0 || p.mayStall(r) || commits.Of(p.faults).HasUnconfirmed())
 }
 
 // beginCommit passes the decoded request of e to the tracker. It returns nil unless that is a commit to be tracked.
@@ -62,8 +62,10 @@ func (p *Proxy) beginCommit(e *exchange, message kmsg.Request) *commits.Attempt 
 }
 
 // stall records for the waits that the fault of hit puts off the outcome of its request, until the caller calls end.
-func (p *Proxy) stall(hit *fault.Hit) (end func()) {
-	e := &hit.Event
+func (p *Proxy) stall(hit *fault.Hit) (end func()) { return p.stallRequest(&hit.Event, hit) }
+
+// stallRequest is like stall, for any request e that the fault of hit affects.
+func (p *Proxy) stallRequest(e *fault.Event, hit *fault.Hit) (end func()) {
 	s := commits.Stalled{Client: e.ClientID, API: kmsg.Key(e.Key), Groups: e.Groups, Rule: commits.Rule{ID: hit.RuleID, Act: string(hit.Act)}}
 	for _, part := range e.Parts {
 		s.Topics = append(s.Topics, part.Topic)
@@ -81,12 +83,7 @@ func (p *Proxy) beginWrite(e *exchange) (executed func()) {
 	if e.request.Key != keyProduce {
 		return nil
 	}
-	w := commits.Write{Client: e.event.ClientID, Conn: e.event.Conn, ProducerID: e.event.ProducerID, Due: time.Now()}
-	w.TransactionalID = e.event.TransactionalID
-	for _, part := range e.event.Parts {
-		w.Topics = append(w.Topics, part.Topic)
-	}
-	w.Topics = slices.Compact(w.Topics)
+	w := writeOf(e.event)
 	commits.Of(p.faults).SeeWrite(w)
 	if e.hit == nil {
 		return nil
@@ -101,6 +98,16 @@ func (p *Proxy) beginWrite(e *exchange) (executed func()) {
 	}
 	w.Rule = commits.Rule{ID: e.hit.RuleID, Act: string(e.hit.Act)}
 	return commits.Of(p.faults).HoldWrite(w)
+}
+
+// writeOf describes the Produce request e, which is due now.
+func writeOf(e *fault.Event) commits.Write {
+	w := commits.Write{Client: e.ClientID, Conn: e.Conn, ProducerID: e.ProducerID, Due: time.Now(), TransactionalID: e.TransactionalID}
+	for _, part := range e.Parts {
+		w.Topics = append(w.Topics, part.Topic)
+	}
+	w.Topics = slices.Compact(w.Topics)
+	return w
 }
 
 // commitOutcome returns the outcome that the commit of e has once the broker's response frame has been passed on.

@@ -150,12 +150,12 @@ func (s *session) applyDeliveryFault(ctx context.Context, e *exchange, frame []b
 		return s.closeClient(ctx, e, "the broker had served it already, so its response with records was discarded")
 	case rule.Act == fault.Kill && atRequest:
 		e.hit.Delivered = event.Dropped
-		s.p.applyBrokerFault(ctx, e.takeHit())
+		s.p.applyBrokerFault(ctx, e.takeHit(), nil)
 		return errFault
 	case rule.Act == fault.Pause && atRequest:
 		hit := e.takeHit()
 		hit.Delivered = event.Delayed
-		if s.p.applyBrokerFault(ctx, hit); !hit.Failed {
+		if s.p.applyBrokerFault(ctx, hit, nil); !hit.Failed {
 			err = hit.Last(ctx)
 		}
 	case rule.Act == fault.Hold, rule.Act == fault.Reorder:

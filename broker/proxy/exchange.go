@@ -47,6 +47,8 @@ type arrival struct {
 	commit  *commits.Attempt // nil unless the request is a commit that is tracked
 	confirm func()           // of Offsets.BeginCommit; nil unless the request is an OffsetCommit
 	written func()           // of Proxy.beginWrite
+
+	replicated *replicatedWrite // nil unless a stall can hold the request
 }
 
 // A plan is how a request gets its response. The zero value forwards that of the broker.
@@ -58,6 +60,7 @@ type plan struct {
 	frame    []byte     // of a request that is sent again
 	removal  string     // the result of removeMember, for the outcome of the local response
 	executed func()     // of Hit.HoldBack; nil unless a fault has held the request back
+	victim   *victim    // the broker that a fault breaks at the response; nil if it was not surveyed
 
 	// These are for an error that changes the broker's response.
 	refusal     refusal
@@ -76,6 +79,7 @@ func (e *exchange) settle() {
 	if e.executed != nil {
 		e.executed()
 	}
+	e.replicated.settle()
 }
 
 // endWrite reports that a Produce request that a rule has held back, or its duplicate, can store nothing any more.
@@ -96,6 +100,7 @@ func (e *exchange) takeHit() *fault.Hit {
 // the memory of its kept frame.
 func (s *session) abandon(e *exchange) {
 	e.settle()
+	e.replicated.reportAnswer(false)
 	e.commit.End(commits.Failed)
 	e.endWrite()
 	e.missRejections(disconnected)

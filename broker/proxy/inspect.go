@@ -23,7 +23,7 @@ func (p *Proxy) inspects(r protocol.Request) bool {
 	}
 	wanted := func(key kmsg.Key) bool { return p.faults.Wants(key.Int16()) }
 	concernsRule := p.faults.Wants(r.Key) || p.tracksPositions(r) || slices.ContainsFunc(decision.Replaces(r.Key), wanted)
-	return (concernsRule || p.watched() || p.tracksCommit(r) || asksForCommits(r)) && !findsPage(r)
+	return (concernsRule || p.watched() || p.tracksCommit(r) || p.mayStall(r) || asksForCommits(r)) && !findsPage(r)
 }
 
 // inspect reads and decodes the client's next request, of size bytes, and passes it to the fault rules and the traffic
@@ -46,6 +46,7 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
 	e.commit = s.p.beginCommit(e, message)
 	e.written = s.p.beginWrite(e)
+	e.replicated = s.p.replicatedWriteOf(e.event, message)
 	m := Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Size: size, Raw: frame[4:], Event: e.event, Hit: e.hit}
 	s.p.notifyWatchers(m)
 	produce, ok := message.(*kmsg.ProduceRequest)

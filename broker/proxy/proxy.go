@@ -40,6 +40,7 @@ type Config struct {
 	Advertise string
 	Faults    *fault.Set // nil for none
 	Inside    Inside     // if nil, rules that need a broker's internals are rejected
+	Stalls    Stalls     // how writes wait after the rules kill, pause and isolate
 	Registry  bool       // a BeforeRegistry applies the rules that are for a schema registry
 	MaxFrame  int32      // bytes of one request or response; 0 for 128 MiB
 	MaxHeld   int64      // bytes of all requests in memory, and of all responses; a larger frame passes alone; 0 for 512 MiB
@@ -98,6 +99,7 @@ type Proxy struct {
 	clients  atomic.Int64 // connections so far, also to a broker that was down; see session.identify
 	watchers atomic.Pointer[[]*Watcher]
 	control  pages.List // set by Serve
+	stalls   stalls
 
 	mu     sync.Mutex // guards the fields below
 	closed bool
@@ -139,6 +141,7 @@ func Open(config Config) (*Proxy, error) {
 		requests: newFrameBudget(config.MaxHeld), responses: newFrameBudget(config.MaxHeld),
 		conns: map[net.Conn]struct{}{}, nodes: map[int32]*node{}, topics: map[[16]byte]string{}, slow: map[*reorderWait]struct{}{},
 	}
+	p.stalls.victims = map[int32]*victim{}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if err := p.listen(); err != nil {
 		return nil, errors.Join(fmt.Errorf("listen for clients: %w", err), p.Close())

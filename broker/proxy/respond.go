@@ -98,6 +98,11 @@ func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
 			return err
 		}
 	}
+	if e.replicated != nil && e.replicated.timedOut {
+		if frame, err = s.p.withTimeout(e, frame); err != nil {
+			return err
+		}
+	}
 	if isRewritten {
 		if frame, err = s.rewrite(e, frame); err != nil {
 			return err
@@ -136,7 +141,7 @@ func (s *session) deliver(ctx context.Context, e *exchange, frame []byte) (err e
 func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []byte, client io.Writer) error {
 	e.hit.Delivered = event.Passed
 	if e.hit.Rule.Act.Apart() {
-		s.p.applyBrokerFault(ctx, e.takeHit())
+		s.p.applyBrokerFault(ctx, e.takeHit(), e.victim)
 		return e.writeResponse(client, frame)
 	}
 	response, err := decodeResponse(e.request, frame)

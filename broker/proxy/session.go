@@ -132,6 +132,9 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		if e.ends {
 			return s.discardRequests(ctx)
 		}
+		if err := s.awaitAnswer(ctx, e.replicated); err != nil {
+			return err
+		}
 	}
 }
 
@@ -200,9 +203,13 @@ func (s *session) enqueue(ctx context.Context, e *exchange) error {
 	}
 }
 
-// forward sends a request's frame to the broker. If answered reports that a response is expected, it first queues e, so
-// that the reader of the response finds it.
+// forward sends a request's frame to the broker, once no stall holds it. If answered reports that a response is expected,
+// it first queues e, so that the reader of the response finds it.
 func (s *session) forward(ctx context.Context, e *exchange, frame []byte, answered bool) error {
+	if err := s.awaitStalls(ctx, e); err != nil {
+		s.abandon(e)
+		return err
+	}
 	e.commit.Forward()
 	if answered {
 		if err := s.enqueue(ctx, e); err != nil {
@@ -246,6 +253,7 @@ func (s *session) forwardResponses(ctx context.Context) error {
 			s.abandon(e)
 			return err
 		}
+		e.replicated.reportAnswer(true)
 	}
 }
 

@@ -14,7 +14,10 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-var _ proxy.Inside = (*Rig)(nil)
+var (
+	_ proxy.Inside  = (*Rig)(nil)
+	_ proxy.Targets = (*Rig)(nil)
+)
 
 // Check returns an error if the fault rule has no valid target among the brokers that r runs.
 func (r *Rig) Check(rule fault.Rule) error { return CheckTarget(rule, r.Nodes()) }
@@ -65,7 +68,7 @@ func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, p
 		outcome, err := r.passTime(ctx, rule.By)
 		return outcome, nil, err
 	}
-	node, err := inject.Target(ctx, r, e)
+	node, err := r.Target(ctx, e)
 	if err != nil {
 		return "", nil, err
 	}
@@ -85,6 +88,12 @@ func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, p
 		return m.addDiskFault("each write and sync fails", &diskFault{errors: broken})
 	}
 	return r.outages.Begin(r, rule.Act, node)
+}
+
+// Target returns the ID of the broker that a fault applies to: the node of e, the only broker, or the leader of e's
+// first partition.
+func (r *Rig) Target(ctx context.Context, e fault.Event) (int32, error) {
+	return inject.Target(ctx, r, e)
 }
 
 // A diskFault is what one rule does to the disk of a broker.

@@ -23,9 +23,11 @@ variant() {
 }
 
 # copied NAME EXTENSION LINE: what the console's Copy as test gives, with a line in place of the one that the user must fill in.
-# The tests in tools/pages check that the page still gives these files.
+# The tests in tools/pages check that the page still gives these files. Their writes do not wait for a killed broker.
 copied() {
-  awk -v line="$3" '/fill in exercise/ {$0 = line; filled = 1} 1; END {exit !filled}' "$root/tools/packages/copied/$1.$2.txt"
+  awk -v line="$3" '/fill in exercise/ {$0 = line; filled = 1} 1; END {exit !filled}' "$root/tools/packages/copied/$1.$2.txt" |
+    sed -e 's/"--brokers", "3"/&, "--set", "broker.session.timeout.ms=0"/' \
+      -e 's/3, brokertest.Options{/&Properties: map[string]string{"broker.session.timeout.ms": "0"}, /'
 }
 
 # fails PATTERN COMMAND...: runs a test that must fail, for a reason that the extended regular expression finds in its output.

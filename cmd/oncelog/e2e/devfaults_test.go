@@ -75,7 +75,7 @@ func TestDevFaults(t *testing.T) {
 	t.Parallel()
 	for _, brokers := range sweep.Slice(0, []string{"1", "3"}) {
 		t.Run(brokers, func(t *testing.T) {
-			f := newFaulty(t, "--brokers", brokers)
+			f := newFaulty(t, "--brokers", brokers, "--set", "broker.session.timeout.ms=0")
 			var rule proxy.NewRule
 			f.fault(&rule, "add", "lose-response", "api=Produce", "topic=orders")
 			f.produce("a")
@@ -271,5 +271,25 @@ func TestWaitsSeeTheFaultsOfDev(t *testing.T) {
 	f.produce("c")
 	if _, out, notes := execute(t, "", "wait", "records", "orders", "--all", "-b", f.p.Bootstrap); strings.Count(out, "\n") != 2 {
 		t.Errorf("%s%s, want the records b and c", out, notes)
+	}
+}
+
+// After the rule kill, a write waits until a reset. After oncelog cluster kill, it does not wait.
+func TestOnlyARuleMakesWritesWait(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"--faults", "--processes --faults"} {
+		t.Run(kind, func(t *testing.T) {
+			r := newCluster(t, append(strings.Fields(kind), "--set", "broker.session.timeout.ms=3600000")...)
+			f := &faulty{t, r.p, r.p.Control}
+			f.fault(new(proxy.NewRule), "add", "kill", "node=3")
+			f.produce("a", "--acks", "1")
+			if code, out, _ := execute(t, "b\n", "produce", "orders", "--timeout", "1s", "-b", r.p.Bootstrap); code == cli.ExitOK {
+				t.Errorf("a write with acks=all has not waited: %s", out)
+			}
+			wantExit(t, cli.ExitOK, "", "reset", "-b", f.control)
+			r.do("kill", "3")
+			f.produce("c")
+			r.stop()
+		})
 	}
 }

@@ -254,7 +254,7 @@ func TestACommitSurvivesARestartOfItsBroker(t *testing.T) {
 	for _, count := range []string{"1", "0"} {
 		t.Run("count "+count, func(t *testing.T) {
 			t.Parallel()
-			dev := restartable(t, "--faults")()
+			dev := restartable(t, "--faults", "--set", "broker.session.timeout.ms=0")()
 			dev.run("a\n", "produce", "orders")
 			dev.fault("add kill api=OffsetCommit group=billing idle=no for=1s")
 			c := begin(t, fmt.Sprintf("consume orders --group billing -n %s -b %s --timeout %v", count, dev.Bootstrap, hangs))

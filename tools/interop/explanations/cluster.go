@@ -22,7 +22,7 @@ func (s *scene) startWithOutput(flags ...string) {
 
 // startCluster starts brokers, and creates the output with one partition. Broker 1 is the bootstrap broker, and must stay alive.
 func (s *scene) startCluster(brokers int, replicas []int32, flags ...string) {
-	s.start(1, append(flags, "--faults", "--brokers", fmt.Sprint(brokers))...)
+	s.start(1, append(flags, "--faults", "--brokers", fmt.Sprint(brokers), "--set", "broker.session.timeout.ms=0")...)
 	s.Server.Bootstrap, _, _ = strings.Cut(s.Server.Bootstrap, ",")
 	client := s.connect()
 	defer client.Close()

@@ -17,6 +17,7 @@ import (
 type Brokers interface {
 	rig.Brokers  // operations of commands and the nemesis
 	proxy.Inside // operations of fault rules
+	proxy.Targets
 
 	// Outages returns the record of the outages that rules and commands have caused.
 	Outages() *rig.Outages

@@ -69,6 +69,9 @@ func (c *Cluster) OpenProxy(secure *tls.Config, logger *slog.Logger) (err error)
 	for _, n := range c.Nodes {
 		config.Nodes = append(config.Nodes, proxy.Node{ID: n.ID, Upstream: n.Address, Listen: n.Public})
 	}
+	if config.Stalls, err = proxy.StallsOf(c.Brokers, c.Nodes[0].Properties); err != nil {
+		return err
+	}
 	config.TLS, config.Events = secure, c.Events
 	if c.OwnTLS != nil {
 		config.DialAs = func(client *x509.Certificate) ownclient.DialFunc {

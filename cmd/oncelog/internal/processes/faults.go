@@ -21,17 +21,21 @@ func (p *Brokers) Check(rule fault.Rule) error {
 	return rig.CheckTarget(rule, p.Nodes())
 }
 
-// Do applies the outage of a rule to the event's broker or, if it names none, to the leader of its first partition. It
-// returns a description and a function that ends the outage.
+// Do applies the outage of a rule to its Target. It returns a description and a function that ends the outage.
 func (p *Brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, proxy.End, error) {
-	node := e.Node
-	if node < 0 && len(e.Parts) > 0 {
-		var err error
-		if node, err = p.leader(ctx, e.Parts[0].Topic, max(e.Parts[0].Partition, 0)); err != nil {
-			return "", nil, err
-		}
+	node, err := p.Target(ctx, e)
+	if err != nil {
+		return "", nil, err
 	}
 	return p.outages.Begin(p, rule.Act, node)
+}
+
+// Target returns the event's broker or, if it names none, the leader of its first partition.
+func (p *Brokers) Target(ctx context.Context, e fault.Event) (int32, error) {
+	if e.Node < 0 && len(e.Parts) > 0 {
+		return p.leader(ctx, e.Parts[0].Topic, max(e.Parts[0].Partition, 0))
+	}
+	return e.Node, nil
 }
 
 // Client creates a Kafka client that connects directly to the brokers.

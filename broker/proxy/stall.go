@@ -1,0 +1,218 @@
+package proxy
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// This file finds the partitions whose writes would wait on Kafka after the rule kill, pause or isolate, and for how long.
+// stall_request.go holds those writes back. Decision 0613 gives the reasons.
+
+// Stalls makes writes wait after the rules kill, pause and isolate, as they do on Kafka. With the zero value, they do not.
+type Stalls struct {
+	Brokers        Targets
+	SessionTimeout time.Duration // the longest that writes wait for a broker
+	CommitTimeout  time.Duration // after which a commit of offsets that waits gets an error
+}
+
+// Targets describes the brokers that rules can break.
+type Targets interface {
+	// Target returns the ID of the broker that a fault applies to, given the event of its hit.
+	Target(ctx context.Context, event fault.Event) (int32, error)
+	// State returns "down", "paused" or "isolated", or "" for a healthy broker.
+	State(node int32) string
+}
+
+// StallsOf returns the Stalls for brokers with the given settings.
+func StallsOf(brokers Targets, properties map[string]string) (Stalls, error) {
+	own := maps.Clone(properties)
+	maps.DeleteFunc(own, func(name, _ string) bool { // the others may contain placeholders
+		return name != "broker.session.timeout.ms" && name != "offsets.commit.timeout.ms"
+	})
+	s, err := settings.New(own, nil, nil, nil)
+	if err != nil {
+		return Stalls{}, err
+	}
+	return Stalls{Brokers: brokers, SessionTimeout: s.SessionTimeout, CommitTimeout: s.OffsetsTimeout}, nil
+}
+
+const (
+	// surveyTime bounds how long a fault waits for the list of its broker's partitions.
+	surveyTime = 2 * time.Second
+	// returnCheck is how often a stall checks whether its broker is back. Commands and other rules can bring it back too.
+	returnCheck = 20 * time.Millisecond
+)
+
+// A role is what a broker does for a partition. A higher role includes the lower ones.
+type role int8
+
+const (
+	noReplica role = iota
+	follower
+	leader
+)
+
+// A victim is a broker as it was before its fault.
+type victim struct {
+	node  int32
+	roles map[string][]role // by topic and partition
+	other role              // for the partitions that are not in roles
+	due   time.Time         // when Kafka would end its session; zero until its first fault begins
+}
+
+func (v *victim) roleFor(topic string, partition int32) role {
+	if roles := v.roles[topic]; partition >= 0 && int(partition) < len(roles) {
+		return roles[partition]
+	}
+	return v.other
+}
+
+// A stall is a time in which writes wait for a broker.
+type stall struct {
+	hit    *fault.Hit
+	victim *victim
+	role   role            // it affects the partitions for which the victim has this role
+	ctx    context.Context // ends with it
+	end    context.CancelFunc
+
+	queue []*turn // the requests that it holds, in the order of their arrival; guarded by stalls.mu
+}
+
+// stalls holds the stalls of a proxy.
+type stalls struct {
+	mu      sync.Mutex // guards the fields below
+	all     []*stall
+	victims map[int32]*victim // the newest of each broker
+}
+
+// active returns the stalls that have not ended, oldest first.
+func (s *stalls) active() []*stall {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all = slices.DeleteFunc(s.all, func(one *stall) bool { return one.ctx.Err() != nil })
+	return slices.Clone(s.all)
+}
+
+// causesStall reports whether writes wait after the fault of rule.
+func (p *Proxy) causesStall(rule fault.Rule) bool {
+	isOutage := rule.Act == fault.Kill || rule.Act == fault.Pause || rule.Act == fault.Isolate
+	return isOutage && p.config.Stalls.SessionTimeout > 0
+}
+
+// survey returns the partitions of the broker node, which is about to fail.
+//
+// Kafka does not know yet that the broker has failed, so it would give it replicas of new topics. If the broker does not
+// list its partitions, it counts as the leader of all.
+func (p *Proxy) survey(ctx context.Context, node int32) *victim {
+	if p.config.Stalls.Brokers.State(node) != "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+	defer cancel()
+	metadata, err := send[*kmsg.MetadataResponse](ctx, p, p.upstreamOf(node), &kmsg.MetadataRequest{Version: 9})
+	if err != nil {
+		p.logger.Warn("a broker has not listed its partitions before its fault, so all writes wait for it", "node", node, "error", err)
+		return &victim{node: node, other: leader}
+	}
+	v := &victim{node: node, roles: map[string][]role{}, other: follower}
+	for _, t := range metadata.Topics {
+		v.roles[protocol.ValueOr(t.Topic, "")] = rolesOf(node, t.Partitions)
+	}
+	return v
+}
+
+func rolesOf(node int32, partitions []kmsg.MetadataResponseTopicPartition) []role {
+	roles := make([]role, len(partitions))
+	for _, one := range partitions {
+		switch {
+		case one.Partition < 0 || int(one.Partition) >= len(roles):
+		case one.Leader == node:
+			roles[one.Partition] = leader
+		case slices.Contains(one.Replicas, node):
+			roles[one.Partition] = follower
+		}
+	}
+	return roles
+}
+
+// upstreamOf returns the address of the broker node, or "" if the proxy does not know it.
+func (p *Proxy) upstreamOf(node int32) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n := p.nodes[node]; n != nil {
+		return n.upstream
+	}
+	return ""
+}
+
+// breakWithStall carries out the fault of hit as Inside.Do does, and lets writes wait for its broker. v is the result of
+// an earlier survey of that broker, or nil.
+func (p *Proxy) breakWithStall(ctx context.Context, hit *fault.Hit, v *victim) (outcome string, end End, err error) {
+	event := hit.Event
+	if event.Node, err = p.config.Stalls.Brokers.Target(ctx, event); err != nil {
+		return "", nil, err
+	}
+	if v == nil {
+		v = p.survey(ctx, event.Node)
+	}
+	begun := p.beginStalls(hit, event.Node, v) // first, so that no write passes while the broker fails
+	outcome, end, err = p.config.Inside.Do(ctx, hit.Rule, event)
+	for _, s := range begun {
+		if err != nil {
+			s.end()
+		} else {
+			p.wg.Go(func() { p.watchStall(s) })
+		}
+	}
+	return outcome, end, err
+}
+
+// beginStalls starts the stalls for a fault of the broker node. v is nil if that broker has failed before: its session is
+// then running out since the earlier fault.
+func (p *Proxy) beginStalls(hit *fault.Hit, node int32, v *victim) (begun []*stall) {
+	p.stalls.mu.Lock()
+	defer p.stalls.mu.Unlock()
+	if v != nil {
+		v.due = time.Now().Add(p.config.Stalls.SessionTimeout)
+		p.stalls.victims[node] = v
+	} else if v = p.stalls.victims[node]; v == nil {
+		return nil
+	}
+	roles := []role{follower}
+	if hit.Act == fault.Kill {
+		roles = []role{leader, follower} // the longer one first, so that its queue has the order of arrival
+	}
+	for _, r := range roles {
+		s := &stall{hit: hit, victim: v, role: r}
+		s.ctx, s.end = context.WithDeadline(p.ctx, v.due)
+		begun = append(begun, s)
+	}
+	p.stalls.all = append(p.stalls.all, begun...)
+	return begun
+}
+
+// watchStall ends s with its rule's test, or when its broker is back. A broker that was killed follows again as soon as
+// it runs, but Kafka lets it register, and gives its partitions a leader, only when its old session has ended.
+func (p *Proxy) watchStall(s *stall) {
+	defer s.end()
+	ticker := time.NewTicker(returnCheck)
+	defer ticker.Stop()
+	for s.role == leader || p.config.Stalls.Brokers.State(s.victim.node) != "" {
+		select {
+		case <-ticker.C:
+		case <-s.hit.Finished():
+			return
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}

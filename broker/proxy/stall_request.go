@@ -1,0 +1,259 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/broker/internal/decision"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/hangup"
+	"github.com/oncelog/oncelog/internal/leaders"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/replication/shard"
+)
+
+// This file holds a request back during a stall; see stall.go.
+
+// replicatedAPIs lists the requests that a stall can affect.
+var replicatedAPIs = []kmsg.Key{
+	kmsg.Produce, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn,
+}
+
+// mayStall reports whether a stall may affect the request r now.
+func (p *Proxy) mayStall(r protocol.Request) bool {
+	return slices.Contains(replicatedAPIs, kmsg.Key(r.Key)) && len(p.stalls.active()) > 0
+}
+
+// A replicatedWrite is a request to which Kafka responds only when all in-sync replicas have stored it. Its methods do
+// nothing on nil.
+type replicatedWrite struct {
+	parts      []fault.Part  // of a Produce request
+	topic, key string        // otherwise the internal topic, and the group or the transactional id
+	timeout    time.Duration // after which Kafka responds with an error; 0 for never
+
+	// These are set once a stall holds it.
+	turn     *turn
+	timedOut bool      // it was forwarded at its timeout
+	executed func()    // tells the waits that the broker has executed it, or never will
+	answered chan bool // receives whether the client has got the response
+}
+
+// replicatedWriteOf returns the description of a decoded request, or nil if no stall can affect it.
+func (p *Proxy) replicatedWriteOf(e *fault.Event, request kmsg.Request) *replicatedWrite {
+	config := &p.config.Stalls
+	if config.SessionTimeout <= 0 || !slices.Contains(replicatedAPIs, kmsg.Key(e.Key)) || decision.Spares("", e.ClientID) {
+		return nil
+	}
+	switch request := request.(type) {
+	case *kmsg.ProduceRequest:
+		if request.Acks != -1 {
+			return nil
+		}
+		return &replicatedWrite{parts: e.Parts, timeout: time.Duration(max(request.TimeoutMillis, 1)) * time.Millisecond}
+	case *kmsg.OffsetCommitRequest:
+		return &replicatedWrite{topic: leaders.Groups, key: request.Group, timeout: config.CommitTimeout}
+	case *kmsg.TxnOffsetCommitRequest:
+		return &replicatedWrite{topic: leaders.Groups, key: request.Group, timeout: config.CommitTimeout}
+	}
+	if e.TransactionalID == "" { // an idempotent producer gets its id without a write
+		return nil
+	}
+	return &replicatedWrite{topic: leaders.Transactions, key: e.TransactionalID}
+}
+
+// covers reports whether writes to a partition wait during s.
+func (s *stall) covers(topic string, partition int32) bool {
+	return s.victim.roleFor(topic, partition) >= s.role
+}
+
+// holds reports whether w waits during s.
+func (s *stall) holds(w *replicatedWrite) bool {
+	if w.topic == "" {
+		return slices.ContainsFunc(w.parts, func(part fault.Part) bool { return s.covers(part.Topic, part.Partition) })
+	}
+	return s.covers(w.topic, shard.PartitionFor(w.key, int32(max(len(s.victim.roles[w.topic]), 1))))
+}
+
+// stallFor returns the oldest stall that holds w, or nil.
+func (s *session) stallFor(w *replicatedWrite) *stall {
+	for _, one := range s.p.stalls.active() {
+		if one.holds(w) {
+			return one
+		}
+	}
+	return nil
+}
+
+// isCutOff reports whether the broker of s is paused or isolated. Its requests then wait there, so the proxy need not hold them.
+func (s *session) isCutOff() bool {
+	state := s.p.config.Stalls.Brokers.State(s.node)
+	return state == "paused" || state == "isolated"
+}
+
+// awaitStalls blocks while a stall holds the request of e, or until the request's timeout. It returns an error if ctx
+// ends first.
+func (s *session) awaitStalls(ctx context.Context, e *exchange) error {
+	w := e.replicated
+	if w == nil || e.silent {
+		return nil
+	}
+	next := s.stallFor(w)
+	if next == nil {
+		return nil
+	}
+	if w.executed = s.p.trackStalled(e, next); s.isCutOff() {
+		return nil
+	}
+	w.answered = make(chan bool, 1)
+	var timeout <-chan time.Time
+	if w.timeout > 0 {
+		timeout = time.After(w.timeout)
+	}
+	for ; next != nil; next = s.stallFor(w) {
+		w.turn.leave()
+		w.turn = s.p.stalls.join(next, s.node, e.event.ClientID)
+		for wait := next.ctx.Done(); wait != nil; wait = w.turn.previous() {
+			select {
+			case <-wait:
+			case <-timeout:
+				w.timedOut = true
+				return nil
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+	}
+	return nil
+}
+
+// trackStalled tells the waits that s holds the request of e. It returns the function for replicatedWrite.executed.
+func (p *Proxy) trackStalled(e *exchange, s *stall) (executed func()) {
+	w, end, written := e.replicated, p.stallRequest(e.event, s.hit), func() {}
+	if e.request.Key == keyProduce {
+		write := writeOf(e.event)
+		write.Rule, write.Due = commits.Rule{ID: s.hit.RuleID, Act: string(s.hit.Act)}, s.victim.due
+		written = commits.Of(p.faults).HoldWrite(write)
+	}
+	return sync.OnceFunc(func() {
+		written()
+		if w.timedOut { // on Kafka, readers would not see it yet, and its client's retries follow
+			context.AfterFunc(w.turn.stall.ctx, end)
+		} else {
+			end()
+		}
+	})
+}
+
+// settle reports that the broker has executed w, or never will.
+func (w *replicatedWrite) settle() {
+	if w != nil && w.executed != nil {
+		w.executed()
+		w.turn.leave()
+	}
+}
+
+// reportAnswer reports whether the client has got the response to w. Only the first call counts.
+func (w *replicatedWrite) reportAnswer(isSent bool) {
+	if w != nil {
+		select {
+		case w.answered <- isSent:
+		default:
+		}
+	}
+}
+
+// awaitAnswer blocks until the client has got the response to w, if a stall has held it. It returns an error if the client
+// has gone. As on Kafka, the requests behind w are then discarded, so they cannot undo the client's later ones.
+func (s *session) awaitAnswer(ctx context.Context, w *replicatedWrite) error {
+	if w == nil || w.answered == nil {
+		return nil
+	}
+	select {
+	case isSent := <-w.answered:
+		if !isSent || hangup.Seen(s.client.Conn) {
+			return io.EOF
+		}
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// withTimeout returns the response frame of e with the errors that Kafka gives to a write whose replicas are late. Such a
+// write is stored nevertheless.
+func (p *Proxy) withTimeout(e *exchange, frame []byte) ([]byte, error) {
+	response, err := decodeResponse(e.request, frame)
+	if err != nil {
+		return nil, err
+	}
+	if produce, ok := response.(*kmsg.ProduceResponse); ok {
+		for _, t := range produce.Topics {
+			for i, one := range t.Partitions {
+				if one.ErrorCode == 0 && e.replicated.turn.stall.covers(cmp.Or(t.Topic, p.topicName(t.TopicID)), one.Partition) {
+					t.Partitions[i].ErrorCode = kerr.RequestTimedOut.Code
+				}
+			}
+		}
+	} else if outcomeOf(response) == "ok" {
+		if err := (refusal{code: kerr.CoordinatorNotAvailable.Code}).apply(response); err != nil {
+			return nil, err
+		}
+	}
+	return protocol.AppendResponse(nil, e.request.CorrelationID, response)
+}
+
+// A turn is the place of a request in the queue of a stall. Kafka has stored such a request on its arrival, so a client's
+// retry on another connection must not overtake it.
+type turn struct {
+	stalls *stalls
+	stall  *stall
+	node   int32
+	client string
+	left   chan struct{}
+	remove func()
+}
+
+// join appends a client's request for the broker node to the queue of one. The end of its test waits until it has left.
+func (s *stalls) join(one *stall, node int32, client string) *turn {
+	t := &turn{stalls: s, stall: one, node: node, client: client, left: make(chan struct{})}
+	release := one.hit.HoldBack()
+	t.remove = sync.OnceFunc(func() {
+		s.mu.Lock()
+		one.queue = slices.DeleteFunc(one.queue, func(other *turn) bool { return other == t })
+		s.mu.Unlock()
+		close(t.left)
+		release()
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	one.queue = append(one.queue, t)
+	return t
+}
+
+// leave removes t from its queue. It does nothing on nil, and can be repeated.
+func (t *turn) leave() {
+	if t != nil {
+		t.remove()
+	}
+}
+
+// previous returns a channel that is closed when the request before t leaves the queue, among those of the same client for
+// the same broker. It returns nil if there is none.
+func (t *turn) previous() <-chan struct{} {
+	t.stalls.mu.Lock()
+	defer t.stalls.mu.Unlock()
+	for _, other := range slices.Backward(t.stall.queue[:slices.Index(t.stall.queue, t)]) {
+		if other.node == t.node && other.client == t.client {
+			return other.left
+		}
+	}
+	return nil
+}
