@@ -58,6 +58,9 @@ func (s *Server) Fault(t testing.TB, rule string) {
 // Fault injects a fault into the requests to all brokers, as Server.Fault does. It also takes kill,
 // pause, isolate, slow-disk and fail-disk, as in "kill api=EndTxn for=2s" or "pause topic=orders".
 //
+// After kill, pause and isolate, writes with acks=all, commits and transactions wait for the broker as on Kafka, for at most
+// broker.session.timeout.ms (9 s). Options.Properties can shorten that time.
+//
 // A killed broker starts again when the fault ends, unless the test has started or stopped it since.
 // Its entry in Servers is stale until Start or StartAll renews it, so use the methods of Cluster.
 // The waits, sends and resets of that entry still apply to the cluster. The rules outlast restarts.
@@ -135,10 +138,14 @@ func (f *faults) finish(ctx context.Context, id string) (notes []string, err err
 // open starts the proxy, unless a parallel test is faster.
 func (f *faults) open(ctx context.Context, s *Server) error {
 	f.rules.Tell(s.Events())
+	stalls, err := proxy.StallsOf(&f.brokers, s.properties)
+	if err != nil {
+		return err
+	}
 	private := memnet.New()
 	config := proxy.Config{
 		Upstream: append([]string{s.Address()}, f.founders...), Dial: s.dialOwn,
-		Listen: "127.0.0.1:0", Listener: private.Listen, Faults: &f.rules, Inside: &f.brokers,
+		Listen: "127.0.0.1:0", Listener: private.Listen, Faults: &f.rules, Inside: &f.brokers, Stalls: stalls,
 	}
 	p, err := proxy.Open(config)
 	if err != nil {
