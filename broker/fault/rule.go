@@ -39,6 +39,10 @@ type Rule struct {
 	Then   string        // Drop, LoseAnswer: "close" the connection, or let it "hang"
 	Behind int64         // Reorder: how many requests must overtake it
 	Code   int16         // Error
+
+	// Fast spares the writes of clients the wait that follows Kill, Pause and Isolate; see proxy.Stalls. It is not part of
+	// the rule's text.
+	Fast bool
 }
 
 // AtOnce reports whether the rule acts immediately when it is added, instead of waiting for a request.

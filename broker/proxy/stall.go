@@ -105,7 +105,7 @@ func (s *stalls) active() []*stall {
 // causesStall reports whether writes wait after the fault of rule.
 func (p *Proxy) causesStall(rule fault.Rule) bool {
 	isOutage := rule.Act == fault.Kill || rule.Act == fault.Pause || rule.Act == fault.Isolate
-	return isOutage && p.config.Stalls.SessionTimeout > 0
+	return isOutage && !rule.Fast && p.config.Stalls.SessionTimeout > 0
 }
 
 // survey returns the partitions of the broker node, which is about to fail.

@@ -34,7 +34,8 @@ const stepping = 'hold api=Produce,InitProducerId,AddPartitionsToTxn,EndTxn,TxnO
 export const actions = {
   fault(rule, page) { return actions.inject(fill(rule), page) },
   async inject(rule, page) {
-    await ask('POST', 'api/faults', { rule })
+    const isOutage = /^(kill|pause|isolate)\b/.test(rule) // the page shows the failover, without Kafka's wait for the broker
+    await ask('POST', isOutage ? 'api/faults?fast=true' : 'api/faults', { rule })
     await askFaults(page)
   },
   async heal(id, page) {
