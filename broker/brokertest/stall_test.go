@@ -280,7 +280,7 @@ func (s stallScene) wantCommitted(want int64) {
 // As on Kafka, the write is stored although its client gets an error.
 func TestAStalledWriteTimesOut(t *testing.T) {
 	inStallScene(t, "Produce", nil, func(s stallScene) {
-		batch := record.NewBuilder(record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1})
+		batch := record.NewBuilder(record.NoProducer())
 		batch.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("x")})
 		request := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 2000, Topics: []kmsg.ProduceRequestTopic{
 			{Topic: "orders", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: followed, Records: batch.Build()}}},

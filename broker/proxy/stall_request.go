@@ -118,8 +118,9 @@ func (s *session) awaitStalls(ctx context.Context, e *exchange) error {
 		timeout = time.After(w.timeout)
 	}
 	for ; next != nil; next = s.stallFor(w) {
-		w.turn.leave()
+		earlier := w.turn
 		w.turn = s.p.stalls.join(next, s.node, e.event.ClientID)
+		earlier.leave() // only now, so that neither the end of a test nor a later request slips in between
 		for wait := next.ctx.Done(); wait != nil; wait = w.turn.previous() {
 			select {
 			case <-wait:

@@ -1,0 +1,88 @@
+package proxy
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// staysUp lets rules stall the writes of broker 1, although that broker keeps running.
+type staysUp struct{}
+
+func (staysUp) Target(context.Context, fault.Event) (int32, error) { return 1, nil }
+func (staysUp) State(int32) string                                 { return "" }
+
+const testSession = 3 * time.Second
+
+// inStallingShop runs test with a Produce request for orders that a stall can hold.
+func inStallingShop(t *testing.T, name string, test func(*shop, *rawConn, *kmsg.ProduceRequest)) {
+	inShop(t, name, func(s *shop, conn *rawConn) {
+		s.proxy.config.Inside = harmless{}
+		s.proxy.config.Stalls = Stalls{Brokers: staysUp{}, SessionTimeout: testSession, CommitTimeout: time.Second}
+		conn.must(kmsg.NewPtrMetadataRequest())
+		write := s.producing(record.NoProducer(), orders)
+		write.TimeoutMillis = 30_000
+		test(s, conn, write)
+	})
+}
+
+// wantStalled checks how many requests the waits count as stalled.
+func (s *shop) wantStalled(when string, want int) {
+	s.Helper()
+	stalled := 0
+	for _, one := range commits.Of(s.faults).Stalls() {
+		if one.Ended.IsZero() && one.Rule.Act == "kill" && one.Topics[0] == orders.topic {
+			stalled++
+		}
+	}
+	if stalled != want {
+		s.Errorf("%s: %d stalled requests, want %d", when, stalled, want)
+	}
+}
+
+func TestWaitsSeeAStalledRequest(t *testing.T) {
+	for name, timeout := range map[string]int32{"held": 30_000, "timed out": 500} {
+		inStallingShop(t, name, func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+			s.hits(s.rule("kill"))
+			write.TimeoutMillis = timeout
+			conn.start(write)
+			pass(testSession - time.Millisecond)
+			s.wantStalled("during the stall", 1)
+			pass(time.Second)
+			s.wantStalled("after it", 0)
+		})
+	}
+}
+
+func TestTheEndOfATestWaitsForItsStalledRequests(t *testing.T) {
+	inStallingShop(t, "kill", func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+		id := s.rule("kill")
+		s.hits(id)
+		conn.start(write)
+		pass(time.Second)
+		if err := s.faults.Finish(s.Context(), id); err != nil {
+			s.Error(err)
+		}
+		s.wantStalled("after the test", 0)
+	})
+}
+
+func TestAFastRuleCausesNoStall(t *testing.T) {
+	inStallingShop(t, "kill", func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+		id, err := s.faults.Add(fault.Rule{Act: fault.Kill, Fast: true})
+		if err != nil {
+			s.Fatal(err)
+		}
+		s.hits(id)
+		began := time.Now()
+		if conn.must(write); time.Since(began) >= time.Second {
+			s.Errorf("the write has waited %v", time.Since(began))
+		}
+	})
+}
