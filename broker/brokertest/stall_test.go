@@ -149,7 +149,7 @@ func TestWritesWaitAsLongAsOnKafka(t *testing.T) {
 		{"pause", "9000", sessionTimeout, -1},
 		{"pause for=3s", "9000", short, short},
 		{"isolate", "9000", sessionTimeout, -1},
-		{"isolate for=3s", "9000", short, -1},
+		{"isolate for=3s", "9000", short, short},
 		{"kill", "3000", short, short},
 		{"kill", "0", 0, 0},
 	} {
