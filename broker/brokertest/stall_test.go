@@ -353,3 +353,32 @@ func TestWaitsOutlastAStall(t *testing.T) {
 		})
 	})
 }
+
+// After its restart, the broker's partitions are still stalled, although the rule's own fault is over.
+func TestAReadOutlastsAStall(t *testing.T) {
+	inStallScene(t, "kill for=1s", nil, func(s stallScene) {
+		write := s.writer(led)
+		defer s.fault("kill for=1s")()
+		written := make(chan error, 1)
+		go func() { written <- write() }()
+		s.pass(3 * time.Second)
+		wantOrders(s.T, s.healthy, "x x")
+		mustSucceed(s.T, <-written)
+	})
+}
+
+func TestTheWaitUntilIdleOutlastsAStall(t *testing.T) {
+	inStallScene(t, "kill", map[string]string{"oncelog.idle.ignore": "billing"}, func(s stallScene) {
+		write := s.writer(followed)
+		consumer := s.client(kgo.ConsumerGroup("audit"), kgo.ConsumeTopics("audit"))
+		mustSucceed(s.T, s.Send(s.Context(), "audit", "a"), consumer.PollFetches(s.Context()).Err(), consumer.CommitUncommittedOffsets(s.Context()))
+		defer s.fault("kill")()
+		written := make(chan error, 1)
+		go func() { written <- write() }()
+		mustSucceed(s.T, s.WaitUntilIdle(s.Context()))
+		if stored := s.endOffset(followed); stored != 2 {
+			s.Errorf("%d records after the wait, want 2", stored)
+		}
+		mustSucceed(s.T, <-written)
+	})
+}
