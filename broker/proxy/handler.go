@@ -102,6 +102,7 @@ func (h handler) add(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+	rule.Fast = r.URL.Query().Get("fast") == "true" // for the buttons of the console
 	id, err := h.faults.Add(rule)
 	if err == nil && rule.AtOnce() {
 		one.Outcome, err = h.outcome(r.Context(), id)

@@ -2,6 +2,9 @@ package proxy
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,11 +78,11 @@ func TestTheEndOfATestWaitsForItsStalledRequests(t *testing.T) {
 
 func TestAFastRuleCausesNoStall(t *testing.T) {
 	inStallingShop(t, "kill", func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
-		id, err := s.faults.Add(fault.Rule{Act: fault.Kill, Fast: true})
-		if err != nil {
-			s.Fatal(err)
+		response := httptest.NewRecorder()
+		s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults?fast=true", strings.NewReader(`{"rule": "kill"}`)))
+		if response.Code != http.StatusCreated {
+			s.Fatal(response.Body)
 		}
-		s.hits(id)
 		began := time.Now()
 		if conn.must(write); time.Since(began) >= time.Second {
 			s.Errorf("the write has waited %v", time.Since(began))
