@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/notes"
 )
@@ -172,6 +173,7 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return
 	}
+	commits.Of(h.faults).EndedEarly.Store(early && err == nil)
 	var doubts []string
 	if err != nil || !early {
 		doubts, err = h.faults.Judge(id, err, h.clients.Load() == 0)

@@ -34,7 +34,7 @@ func TestCoordinatorDiesAtCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	committed, err := session.End(ctx, kgo.TryCommit) // the coordinator dies here
-	if err := errors.Join(err, cluster.WaitFor(ctx, "billing", "orders")); err != nil {
+	if err := errors.Join(err, cluster.WaitUntilIdle(ctx)); err != nil {
 		t.Fatal(err)
 	}
 	receipts, err := cluster.Records(ctx, "receipts", 0)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,6 +27,8 @@ type Tracker struct {
 	Offsets  Offsets
 	Contents Contents
 	Clients  Clients
+	// EndedEarly is true while a test goes on that has ended a rule. The effects of that rule can still follow.
+	EndedEarly atomic.Bool
 
 	mu      sync.Mutex // guards the fields below, and those of each Attempt
 	last    int64      // the number of the newest Attempt or Write
@@ -288,6 +291,7 @@ func (t *Tracker) pruneLocked() {
 func (t *Tracker) Clear() {
 	t.Progress.forgetOffsets()
 	t.Offsets.Forget()
+	t.EndedEarly.Store(false)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries, t.offsets, t.staged = nil, nil, 0

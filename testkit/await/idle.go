@@ -170,7 +170,7 @@ func (w *idling) lacksOnlyLast(ctx context.Context, r *progress.Reading, p progr
 
 // remember records in the journal that s has ended a wait that was called at the given time.
 func (s *survey) remember(called time.Time) {
-	step := idleStep{At: s.Now.UnixNano(), N: s.Past.Last.N, ends: map[string]position{}, consumed: map[string]bool{}}
+	step := idleStep{At: s.Now.UnixNano(), N: s.Past.Last.N, ends: map[string]position{}, topics: map[string][]string{}}
 	step.quietSince = slices.MaxFunc([]time.Time{called, s.Past.Last.Time()}, time.Time.Compare)
 	s.ends.Each(func(end kadm.ListedOffset) {
 		if step.ends[end.Topic].at == nil {
@@ -179,9 +179,7 @@ func (s *survey) remember(called time.Time) {
 		step.ends[end.Topic].at[end.Partition] = end.Offset
 	})
 	for _, g := range s.Groups {
-		for _, topic := range g.Topics {
-			step.consumed[topic] = true
-		}
+		step.topics[g.Name] = g.Topics
 	}
 	s.Tests.Journal.update(func(steps *steps) { steps.idle = step })
 }
@@ -214,7 +212,7 @@ func (c *Cluster) noteLateWrite(ctx context.Context) {
 		return
 	}
 	c.Tests.Journal.update(func(steps *steps) { steps.idle.checked = steps.idle.checked || steps.idle.Stamp == last.Stamp })
-	if topic := first.WrittenTopic(); topic != "" && !last.consumed[topic] { // otherwise it may be input of the test's own producer
+	if topic := first.WrittenTopic(); topic != "" && !last.isConsumed(topic) { // otherwise it may be input of the test's own producer
 		silence := first.Time().Sub(last.quietSince)
 		c.notef("%s after a silence of %s, when the wait until idle had ended. If that is work of the service, start the broker with --set %s=%d",
 			first, diagnosis.Seconds(silence), idle.QuietSetting, (silence.Truncate(time.Second) + 2*time.Second).Milliseconds())

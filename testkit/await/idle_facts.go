@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
@@ -54,10 +55,12 @@ func (c *Cluster) newSurvey(ctx context.Context) *survey {
 }
 
 // historyOfReaders returns a history of only those events that package readers needs to find the groups of fetches.
-func (s *survey) historyOfReaders() *history.History {
+// It has the batches only of the partitions that needsBatches selects.
+func (s *survey) historyOfReaders(needsBatches map[progress.Place]bool) *history.History {
 	var needed []event.Event
 	for e := range s.Tests.Events.All {
-		if e.Kind == event.Group || e.Kind == event.Append && e.At >= s.Past.Began.At {
+		isBatch := e.Kind == event.Append && e.At >= s.Past.Began.At
+		if e.Kind == event.Group || isBatch && needsBatches[progress.Place{Topic: e.Topic, Partition: e.Partition}] {
 			needed = append(needed, *e)
 		}
 	}
@@ -74,10 +77,10 @@ func (s *survey) readPast(ctx context.Context) {
 	if s.Tests.CatchUp != nil {
 		s.Tests.CatchUp(ctx)
 	}
-	s.Past = idle.PastOf(s.Tests.Events.All, s.Scope, s.steps.began, s.steps.idle.Stamp)
+	s.Past = idle.PastOf(s.Tests.Events.All, s.Scope, s.steps.start, s.steps.idle.Stamp)
 	s.Tests.Journal.update(func(steps *steps) {
-		if s.Past.Began.After(steps.began) {
-			steps.began = s.Past.Began
+		if !steps.start.Began.After(s.Past.Began) {
+			steps.start = s.Past.Start
 		}
 	})
 }
@@ -152,11 +155,14 @@ func (s *survey) readFetches(ctx context.Context) error {
 			s.partitions[progress.Place{Topic: end.Topic, Partition: end.Partition}] = &idle.Partition{Start: start, End: end.Offset}
 		}
 	})
-	return addFetches(ctx, s.Cluster, s.partitions, s.historyOfReaders())
+	return addFetches(ctx, s.Cluster, s.partitions, s.historyOfReaders)
 }
 
-// addFetches adds the history of fetches to each of the partitions.
-func addFetches(ctx context.Context, c *Cluster, partitions map[progress.Place]*idle.Partition, h *history.History) error {
+// addFetches adds the history of fetches to each of the partitions. historyOf returns the history of the events, which must have the
+// batches of the given partitions.
+func addFetches(
+	ctx context.Context, c *Cluster, partitions map[progress.Place]*idle.Partition, historyOf func(map[progress.Place]bool) *history.History,
+) error {
 	topics := map[string]bool{}
 	for place := range partitions {
 		topics[place.Topic] = true
@@ -169,12 +175,29 @@ func addFetches(ctx context.Context, c *Cluster, partitions map[progress.Place]*
 	if err != nil {
 		return err
 	}
+	needsBatches := map[progress.Place]bool{}
+	for place, p := range partitions {
+		p.PartitionHistory, p.Complete = histories[place.Topic].Partition(place.Partition), histories[place.Topic].Missing == ""
+		foundNoOffset := func(lookup fetching.Entry) bool { return lookup.First < 0 } // and may have begun where it had stopped
+		needsBatches[place] = !p.Complete || len(p.Lookups) > 1 && slices.ContainsFunc(p.Lookups[1:], foundNoOffset)
+	}
+	h := historyOf(needsBatches)
 	for place, p := range partitions {
 		fetches := histories[place.Topic]
-		p.PartitionHistory, p.Complete = fetches.Partition(place.Partition), fetches.Missing == ""
+		if !p.Complete {
+			p.Known = firstOffsetAfter(h.Partition(history.PartitionID(place)), fetches.Since, p.End)
+		}
 		p.Readers = readers.Of(fetches, place.Topic, place.Partition, h, now)
 	}
 	return nil
+}
+
+// firstOffsetAfter returns the offset of the first batch that the events show to be stored after a time, or else end.
+func firstOffsetAfter(p *history.Partition, since, end int64) int64 {
+	if first := history.First(p.Batches, func(b *history.Batch) bool { return b.At > since }); first != nil {
+		return first.Offset
+	}
+	return end
 }
 
 // addTransactions adds the transactions that have not ended, and have written to a topic of the work.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/fetching"
@@ -28,6 +29,11 @@ type surveyedGroup struct {
 // addGroups adds the groups that take part in the work.
 func (s *survey) addGroups(ctx context.Context) error {
 	places := slices.SortedFunc(maps.Keys(s.partitions), progress.Place.Compare)
+	for name := range s.Past.Groups { // a broker soon deletes an empty group without offsets
+		if _, isListed := s.listed[name]; !isListed && !s.Ignores(name) {
+			s.listed[name] = kadm.ListedGroup{Group: name, State: "Empty"}
+		}
+	}
 	for _, listed := range s.listed.Sorted() {
 		g := &surveyedGroup{Name: listed.Group, survey: s}
 		if listed.State != "Empty" {
@@ -77,9 +83,11 @@ func (g *surveyedGroup) addMembers(ctx context.Context, places []progress.Place)
 func (g *surveyedGroup) addTopics(places []progress.Place) {
 	g.Topics = slices.AppendSeq(g.Topics, maps.Keys(g.Past.Of(g.Name).Moved))
 	for _, p := range places {
-		isAssigned := g.partitions[p].IsFetchedBy(g.Name, false)
-		if isAssigned || g.partitions[p].HadMember(g.Name, len(g.described.Members) > 0, g.Past) {
-			g.Topics, g.Connected = append(g.Topics, p.Topic), g.Connected || isAssigned
+		fetches, past := g.partitions[p], g.Past.Of(g.Name)
+		mayReturn := (past.Dismissed || past.Expired && past.Changed != 0) && fetches.IsFetchedBy(g.Name, true) // once it notices its removal
+		isRunning := mayReturn || fetches.IsFetchedBy(g.Name, false)
+		if isRunning || fetches.HadMember(g.Name, len(g.described.Members) > 0, g.Past) || g.wasSeenIn(p) {
+			g.Topics, g.Connected = append(g.Topics, p.Topic), g.Connected || isRunning
 		}
 	}
 	g.Topics = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(g.Topics))), func(topic string) bool {
@@ -87,6 +95,12 @@ func (g *surveyedGroup) addTopics(places []progress.Place) {
 		return !g.HasTopic(topic) || isOwnState
 	})
 	g.places = slices.DeleteFunc(slices.Clone(places), func(p progress.Place) bool { return !slices.Contains(g.Topics, p.Topic) })
+}
+
+// wasSeenIn reports whether the history of p is incomplete, and an earlier wait of the test has found the group there.
+func (g *surveyedGroup) wasSeenIn(p progress.Place) bool {
+	last := g.steps.idle
+	return !g.partitions[p].Complete && last.After(g.Past.Began) && slices.Contains(last.topics[g.Name], p.Topic)
 }
 
 // offsetIn returns the group's committed offset, or -1. A share group has none.

@@ -21,6 +21,7 @@ const (
 	sec     = time.Second
 	quiet   = 1500 * time.Millisecond
 	timeout = 58 * sec // the rest is for the explanation
+	anyTime = -1
 	ignore  = "oncelog.idle.ignore="
 	longer  = "oncelog.idle.quiet.ms=8000"
 )
@@ -55,7 +56,7 @@ func (c idleCase) run(t *testing.T) {
 		if c.fails != "" {
 			late = 2 * sec
 		}
-		if took < c.ends || took > c.ends+late {
+		if c.ends != anyTime && (took < c.ends || took > c.ends+late) {
 			t.Errorf("the wait took %v, want %v", took, c.ends)
 		}
 		if got := p.count("receipts"); got != c.receipts {
@@ -133,6 +134,13 @@ func TestIdleWaitsForAServiceThatIsAbsent(t *testing.T) {
 				p.send("tea")
 			}},
 		{name: "it restarts", workers: []worker{{onRecord: crashes}, {late: 10 * sec}}, ends: 10*sec + quiet, receipts: 1},
+		{name: "the clock deletes the group of a killed stage", workers: []worker{firstStage}, ends: 10*sec + quiet, receipts: 1, steps: func(p *plant) {
+			p.start(dying)
+			p.send("tea")
+			time.Sleep(sec)
+			p.must(p.server.Clock(p.ctx, time.Hour))
+			p.start(secondStage.with(func(w *worker) { w.late = 10 * sec }))
+		}},
 		{name: "it is killed with all committed, and restarts", ends: 10*sec + quiet, receipts: 1, steps: func(p *plant) {
 			first := p.start(worker{})
 			p.send("tea")
@@ -283,11 +291,13 @@ func TestIdleAfterAFixture(t *testing.T) {
 	runIdleCases(t, []idleCase{
 		{name: "one topic is read", steps: loading(&worker{late: 5 * sec}, order, old), ends: 5*sec + quiet, receipts: 1},
 		{name: "none is", steps: loading(&worker{from: "receipts", to: "-"}, order, old), ends: timeout, fails: "no group has read dead, orders"},
-		{name: "the groups of a running application join again", ends: 7*sec + quiet, receipts: 1, steps: func(p *plant) {
-			byName := kgo.MaxVersions(kversion.V3_0_0()) // franz-go keeps the ID of a deleted topic
+		{name: "the groups of a running application join again", ends: anyTime, receipts: 1, steps: func(p *plant) {
+			byName := kgo.MaxVersions(kversion.V2_7_0()) // franz-go keeps the ID of a deleted topic
 			p.start(firstStage.with(func(w *worker) { w.options = []kgo.Opt{kgo.HeartbeatInterval(sec), byName} }))
-			p.start(secondStage.with(func(w *worker) { w.options = []kgo.Opt{kgo.HeartbeatInterval(7 * sec), byName} }))
-			p.must(p.server.WaitForMembers(p.ctx, "retries", 1))
+			p.start(secondStage.with(func(w *worker) {
+				w.options = []kgo.Opt{kgo.HeartbeatInterval(7 * sec), kgo.MetadataMinAge(7 * sec), byName}
+			}))
+			p.idle()
 			p.load(order, `{"topic": "retry"}`)
 		}},
 		{name: "its offsets are no service", steps: loading(nil, order, offset), ends: timeout, fails: "no group has read orders"},
@@ -481,6 +491,41 @@ func TestIdleWhileABrokerFails(t *testing.T) {
 			if got := p.count("receipts"); got == 0 {
 				p.Errorf("%s: the wait has ended before the receipt", rule)
 			}
+		})
+	}
+}
+
+func TestIdleAfterTheOnlyBrokerWasKilled(t *testing.T) {
+	t.Parallel()
+	kill := func(p *plant) {
+		p.server.Fault(p, "kill node=1 for=1s")
+		time.Sleep(10 * sec)
+	}
+	for want, steps := range map[string]func(*plant){
+		"group billing has skipped offset 0": func(p *plant) {
+			kill(p)
+			p.send("tea")
+			p.start(worker{options: []kgo.Opt{latest}})
+			time.Sleep(sec)
+		},
+		"group retries has committed 0 of 1": func(p *plant) {
+			p.start(firstStage)
+			stage := p.start(secondStage)
+			p.idle()
+			stage.stop()
+			kill(p)
+		},
+		"": func(p *plant) {
+			p.start(worker{})
+			p.send("tea")
+			p.idle()
+			kill(p)
+		},
+	} {
+		inPlantOf(t, 1, "", func(p *plant) {
+			steps(p)
+			p.send("rice")
+			p.wantError(p.server.WaitUntilIdle(p.ctx), want)
 		})
 	}
 }

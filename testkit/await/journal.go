@@ -2,6 +2,7 @@ package await
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +21,7 @@ type Journal struct {
 
 // steps is the content of a Journal. Its maps are replaced, and never changed.
 type steps struct {
-	began  idle.Stamp           // the last clear, reset or fixture that is known
+	start  idle.Start           // of the last test that is known
 	inputs map[string]inputStep // by topic
 	idle   idleStep
 	hit    hitStep // zero unless the last wait was one for a hit
@@ -41,8 +42,13 @@ type idleStep struct {
 	idle.Stamp
 	quietSince time.Time
 	ends       map[string]position // of all topics
-	consumed   map[string]bool     // the topics that a group has read
+	topics     map[string][]string // of each group
 	checked    bool                // what came next was looked at
+}
+
+// isConsumed reports whether a group has read a topic.
+func (s idleStep) isConsumed(topic string) bool {
+	return slices.Contains(slices.Concat(slices.Collect(maps.Values(s.topics))...), topic)
 }
 
 // settled returns the offset before which the records of a partition are older than the wait.
@@ -69,8 +75,8 @@ func (j *Journal) Sent(events *event.Ring, topics []string) {
 // Loaded records that the brokers have just loaded a fixture, which has records in the topics.
 func (j *Journal) Loaded(events *event.Ring, topics []string) {
 	j.update(func(s *steps) {
-		*s = steps{began: stampNow(events)}
-		s.addInputs(inputStep{s.began, true}, topics)
+		*s = steps{start: idle.Start{Began: stampNow(events)}}
+		s.addInputs(inputStep{s.start.Began, true}, topics)
 	})
 }
 

@@ -19,7 +19,8 @@ func TestAReadWithARuleFindsTheDuplicate(t *testing.T) {
 		"lose-response then=hang" + write: careless.with(func(w *worker) { w.relay = time.Millisecond }),
 		"duplicate after=5s" + write:      careless,
 
-		"error api=OffsetCommit topic=orders code=UNKNOWN_MEMBER_ID": {interval: 5 * sec},
+		"error api=OffsetCommit topic=orders code=UNKNOWN_MEMBER_ID":  {interval: 5 * sec},
+		"error api=OffsetCommit group=billing code=UNKNOWN_MEMBER_ID": {options: []kgo.Opt{kgo.HeartbeatInterval(10 * sec)}},
 	} {
 		for _, count := range []int{0, 1} {
 			inPlant(t, "", func(p *plant) {
@@ -45,6 +46,33 @@ func TestAReadWithARuleWaitsForAConsumerWithAssign(t *testing.T) {
 		p.server.Fault(p, "lose-response api=Produce topic=receipts")
 		p.send("tea")
 		p.read(3)
+	})
+}
+
+func TestAReadWaitsForAWriteThatAKilledBrokerHoldsUp(t *testing.T) {
+	t.Parallel()
+	inPlantOf(t, 3, "default.replication.factor=3", func(p *plant) {
+		p.start(worker{})
+		p.send("rice")
+		p.idle()
+		p.server.Fault(p, "kill node=3")
+		p.send("tea")
+		time.Sleep(3 * sec)
+		p.read(2)
+	})
+}
+
+func TestAReadAfterAHitHasANote(t *testing.T) {
+	t.Parallel()
+	inPlant(t, "", func(p *plant) {
+		const rule = "lose-response api=Produce topic=receipts"
+		p.start(careless)
+		p.server.Fault(p, rule)
+		p.send("tea")
+		p.must(p.server.WaitForHit(p.ctx, rule))
+		if _, notes := p.read(1); !strings.Contains(notes, "it follows the wait for a hit") {
+			t.Errorf("notes %q, want that the read has not waited", notes)
+		}
 	})
 }
 

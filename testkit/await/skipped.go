@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/idle"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
@@ -37,7 +38,8 @@ func (r *reading) hasSkippedRest(ctx context.Context) bool {
 	for _, p := range left.Unread {
 		partitions[p] = &idle.Partition{Start: left.Starts[p.Topic][p.Partition].Offset, End: r.Ends[p]}
 	}
-	if addFetches(ctx, r.cluster, partitions, r.cluster.history(ctx)) != nil {
+	historyOf := func(map[progress.Place]bool) *history.History { return r.cluster.history(ctx) }
+	if addFetches(ctx, r.cluster, partitions, historyOf) != nil {
 		return false
 	}
 	for place, p := range partitions {

@@ -30,9 +30,10 @@ type plant struct {
 
 // inPlant runs test on a broker with the settings, which are pairs such as "a=1 b=2".
 func inPlant(t *testing.T, settings string, test func(*plant)) {
-	inPlantOf(t, 1, settings, test)
+	inPlantOf(t, 0, settings, test)
 }
 
+// inPlantOf is like inPlant for a cluster, unless brokers is 0.
 func inPlantOf(t *testing.T, brokers int, settings string, test func(*plant)) {
 	synctest.Test(t, func(t *testing.T) {
 		options := brokertest.Options{Logger: slog.New(slog.DiscardHandler), Properties: map[string]string{}}
@@ -45,7 +46,7 @@ func inPlantOf(t *testing.T, brokers int, settings string, test func(*plant)) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		p := &plant{notes: &notebook{T: t}, ctx: ctx}
-		if brokers == 1 {
+		if brokers == 0 {
 			p.stage = newStage(t, brokertest.Start(p.notes, options))
 		} else {
 			p.stage = newStage(t, brokertest.StartCluster(p.notes, brokers, options).Servers[0])

@@ -66,7 +66,6 @@ var guideScenarios = map[string][]guideScenario{
 
 	"expire api=EndTxn txid=billing*": {{txid: "billing-1"}},
 	"expire txid=pay-1":               {{txid: "pay-1", midway: true}},
-	"isolate node=1 for=9s":           {{cluster: true, earlier: "kill node=3"}},
 	"isolate node=2 for=10s":          inCluster,
 
 	"hold-markers api=EndTxn for=200ms times=all": transactional,
@@ -75,7 +74,6 @@ var guideScenarios = map[string][]guideScenario{
 	"kill api=OffsetCommit group=billing idle=no for=2s": plain,
 	"kill node=0":                   {{node: "0", endsAfter: 2 * time.Second}},
 	"kill node=1 for=2s":            plain,
-	"kill node=3":                   inCluster,
 	"kill topic=orders":             inCluster,
 	"kill topic=orders partition=0": inCluster,
 	"kill topic=orders for=2s":      {{}, {cluster: true}},

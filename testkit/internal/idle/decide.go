@@ -246,7 +246,11 @@ func noConsumer(f *Facts) *Obstacle {
 			Advice: []string{"Wait while the service runs"},
 		}
 	}
-	return &Obstacle{Text: "no consumer has joined a group, or committed an offset", Advice: []string{startAdvice, countAdvice}}
+	o := &Obstacle{Text: "no consumer has joined a group, or committed an offset", Advice: []string{startAdvice, countAdvice}}
+	if len(f.ignore) > 0 {
+		o.Text += fmt.Sprintf(", apart from the groups and topics of %s=%s", IgnoreSetting, strings.Join(f.ignore, ","))
+	}
+	return o
 }
 
 // busy finds a quiet period that is not over. It begins with the last activity, and no earlier than from.

@@ -14,6 +14,7 @@ type Partition struct {
 	*fetching.PartitionHistory
 	Readers    []*readers.Reader
 	Complete   bool  // the history lacks no entry
+	Known      int64 // the offset from which on it lacks no fetch
 	Start, End int64 // of the log
 }
 
@@ -96,16 +97,16 @@ type Gap struct {
 }
 
 // Gaps returns the offsets that a group has passed without being sent them, or without committing them, sorted. committed is
-// its offset. They can include markers and aborted records. It returns nothing if the history cannot show a gap.
+// its offset. They can include markers and aborted records. It returns only what the history shows.
 func (p *Partition) Gaps(group string, committed int64) (gaps []Gap) {
 	r := p.reader(group)
 	all := slices.Concat(r.Ranges, r.Possible)
-	if !p.Complete || len(all) == 0 {
+	if len(all) == 0 {
 		return nil
 	}
 	if r.IsShare() { // it is sent all that follows its start
-		if first := r.Ranges[0]; first.Member == "" && first.First > p.Start {
-			return []Gap{{First: p.Start, End: first.First, After: first}}
+		if first := r.Ranges[0]; first.Member == "" && first.First > max(p.Start, p.Known) {
+			return []Gap{{First: max(p.Start, p.Known), End: first.First, After: first}}
 		}
 		return nil
 	}
@@ -113,7 +114,7 @@ func (p *Partition) Gaps(group string, committed int64) (gaps []Gap) {
 	if position < 0 { // other groups have its client id, and any of these ranges may be its own
 		position = slices.MinFunc(all, func(a, b *readers.Range) int { return cmp.Compare(a.End, b.End) }).End
 	}
-	from := max(p.Start, p.setByHand(group))
+	from := max(p.Start, p.Known, p.setByHand(group))
 	covered, passed := from, min(max(position, committed), p.End)
 	slices.SortStableFunc(all, func(a, b *readers.Range) int { return cmp.Compare(a.First, b.First) })
 	for _, next := range all {
@@ -125,11 +126,11 @@ func (p *Partition) Gaps(group string, committed int64) (gaps []Gap) {
 	if covered < passed {
 		gaps = append(gaps, Gap{First: covered, End: passed})
 	}
-	if late := p.lateStart(r, from); late != nil && len(gaps) == 0 {
+	if late := p.lateStart(r, from); late != nil && len(gaps) == 0 && p.Complete {
 		gaps = append(gaps, Gap{First: from, End: late.First, After: late, IsShared: true})
 	}
 	for _, f := range r.Passed() {
-		if f.End > from {
+		if f.End > from && max(f.First, from) < p.End {
 			gaps = append(gaps, Gap{First: max(f.First, from), End: f.End, After: f.After, WasSent: true})
 		}
 	}

@@ -57,10 +57,15 @@ func (a *Activity) WrittenTopic() string {
 
 func isSend(e *event.Event) bool { return strings.HasPrefix(e.Client, fixture.SendClientPrefix) }
 
+// A Start is the beginning of a test.
+type Start struct {
+	Began       Stamp // the last clear, reset or fixture
+	FirstRecord int64 // when the first record since then was stored, in Unix nanoseconds; math.MaxInt64 if none was, and 0 if that is not known
+}
+
 // A Past holds what the events show. Its maps cover the time since Began.
 type Past struct {
-	Began       Stamp // of the test: the last clear, reset or fixture
-	FirstRecord int64 // when the first record since then was stored, in Unix nanoseconds; math.MaxInt64 if none was
+	Start
 
 	Last    Activity
 	LastHit Activity
@@ -78,11 +83,12 @@ type Past struct {
 
 // A GroupPast holds what the events show of a group.
 type GroupPast struct {
-	Changed int64                     // when its members last changed, in Unix nanoseconds; 0 if they have not
-	Removed int64                     // when it last lost a member, also before the test began; 0 if it has not
-	Expired bool                      // that member has timed out
-	Moved   map[string]bool           // the topics in which it has committed a new offset, or acknowledged records
-	Highest map[progress.Place]Commit // the highest offsets that it has committed outside of transactions
+	Changed   int64                     // when its members last changed, in Unix nanoseconds; 0 if they have not
+	Removed   int64                     // when it last lost a member, also before the test began; 0 if it has not
+	Dismissed bool                      // a rule has removed a member during the test
+	Expired   bool                      // that member has timed out
+	Moved     map[string]bool           // the topics in which it has committed a new offset, or acknowledged records
+	Highest   map[progress.Place]Commit // the highest offsets that it has committed outside of transactions
 }
 
 // A Commit is an offset, and when it was last committed as a new one, in Unix nanoseconds.
@@ -93,11 +99,11 @@ type groupPlace struct {
 	progress.Place
 }
 
-// PastOf summarizes events, in which those of each broker are in their order. began is the last known start of a test, which the
+// PastOf summarizes events, in which those of each broker are in their order. known is the last known start of a test, which the
 // events may have lost.
-func PastOf(events iter.Seq[*event.Event], scope *Scope, began, mark Stamp) *Past {
+func PastOf(events iter.Seq[*event.Event], scope *Scope, known Start, mark Stamp) *Past {
 	p := &Past{
-		Began: lastClear(events, began), FirstRecord: math.MaxInt64, Groups: map[string]*GroupPast{}, Written: map[progress.Place]int64{},
+		Began: lastClear(events, known.Began), FirstRecord: math.MaxInt64, Groups: map[string]*GroupPast{}, Written: map[progress.Place]int64{},
 		scope: scope, offsets: map[groupPlace]int64{}, transactions: map[string]bool{},
 		Former: map[string]time.Time{}, hasMembers: map[string]bool{},
 	}
@@ -112,7 +118,10 @@ func PastOf(events iter.Seq[*event.Event], scope *Scope, began, mark Stamp) *Pas
 			p.addOfTest(e)
 		}
 	}
-	if !hadRequests && p.FirstRecord != math.MaxInt64 { // earlier records may be missing
+	switch {
+	case p.Began == known.Began && known.FirstRecord != 0 && known.FirstRecord != math.MaxInt64:
+		p.FirstRecord = known.FirstRecord
+	case !hadRequests && p.FirstRecord != math.MaxInt64: // earlier records may be missing
 		p.FirstRecord = p.Began.At
 	}
 	return p
@@ -196,6 +205,10 @@ func (p *Past) addOfTest(e *event.Event) {
 		}
 	case event.Group:
 		p.group(e.Group).Changed = e.At
+	case event.Fault:
+		if e.Member != "" {
+			p.group(e.Group).Dismissed = true
+		}
 	case event.Commit, event.Delivery:
 		g, place := p.group(e.Group), progress.Place{Topic: e.Topic, Partition: e.Partition}
 		g.Moved[e.Topic] = true

@@ -36,6 +36,9 @@ groups and topics that are not part of the work. The command needs a broker of o
 			if cmd.Flags().Changed("timeout") {
 				timeout = a.Client.Timeout
 			}
+			if timeout <= 0 {
+				return cli.Usage("--timeout must be above 0")
+			}
 			page, err := findConsole(cmd.Context(), a, &consoles)
 			if err != nil {
 				return err

@@ -101,7 +101,7 @@ var operations = []operation{
 	{"GET /api/problems", "Lists the problems that oncelog why finds, the worst first.", "since topic group client format overlapped",
 		nil, explain.ProblemList{}, "/api/problems", ""},
 	{"GET /api/faults", "Lists the fault rules.", "", nil, proxy.Rules{}, "/api/faults", ""},
-	{"POST /api/faults", "Adds a fault rule.", "test", proxy.NewRule{}, proxy.NewRule{}, "/api/faults", `{"rule": "lose-response api=Produce"}`},
+	{"POST /api/faults", "Adds a fault rule.", "test fast", proxy.NewRule{}, proxy.NewRule{}, "/api/faults", `{"rule": "lose-response api=Produce"}`},
 	{"GET /api/faults/{id}/hits", "Lists the requests that a rule has hit.", "wait timeout", nil, proxy.Hits{},
 		"/api/faults/1/hits", ""},
 	{"POST /api/faults/{id}/next", "Releases a held request, or ends a lasting fault.", "", nil, proxy.Rules{}, "", ""},
