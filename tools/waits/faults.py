@@ -1,8 +1,8 @@
 """Checks the fault test of docs/guides/faults.md against the log, with real clients.
 
-For each service and rule, the test waits for the group and reads the receipts. It must
-pass for a correct service, and must not pass in silence if the log is wrong once the
-service has come to rest. One process runs all services of a client.
+For each service and rule, the test waits and reads the receipts. It must pass for a
+correct service, and must not pass in silence if the log is wrong once the service has
+come to rest. One process runs all services of a client.
 
 A cell is one combination of:
 
@@ -14,6 +14,9 @@ A cell is one combination of:
   response that is 2 s late.
 - Produce, the offset commit or EndTxn, for a single order, or for the first, second or
   last of three.
+
+For each service, fault and request, two of these four positions wait until the service
+is idle, and two wait for its group.
 
 A service that commits while its write is still delayed can fail the test, although the
 record arrives later.
@@ -45,6 +48,8 @@ FLAWS = ["correct", "duplicates", "loses"]
 FAULTS = ["drop", "drop then=hang", "lose-response", "lose-response then=hang"]
 FAULTS += ["delay for=2s", "delay for=2s at=response"]
 POSITIONS = [(1, 1), (1, 3), (2, 3), (3, 3)]  # nth, and the number of orders
+TARGETS = {"Produce": "topic=receipts", "EndTxn": "txid=billing-*"}
+WAITS = {"idle": "/api/wait/idle", "group": "/api/wait/group?group={}&topic=orders"}
 REST = 1  # seconds for the last markers, and the requests behind a delayed one
 
 
@@ -57,19 +62,23 @@ class Cell:
     flaw: str
     rule: str
     orders: int
+    wait: str
 
     def service(self) -> str:
         return f"{self.client} transactions={self.version} {self.flaw}"
 
     def __str__(self) -> str:
-        return f"{self.service()}: {self.rule} of {self.orders}"
+        return f"{self.service()}: {self.rule} of {self.orders}, {self.wait}"
 
 
 def cells(client: str, version: int) -> Iterator[Cell]:
     commits = ["TxnOffsetCommit", "EndTxn"] if version else ["OffsetCommit"]
-    table = itertools.product(FLAWS, ["Produce", *commits], FAULTS, POSITIONS)
-    for flaw, api, fault, (nth, orders) in table:
-        yield Cell(client, version, flaw, f"{fault} api={api} nth={nth}", orders)
+    table = itertools.product(FLAWS, ["Produce", *commits], FAULTS)
+    for row, (flaw, api, fault) in enumerate(table):
+        request = f"api={api} {TARGETS.get(api, 'topic=orders')}"
+        for column, (nth, orders) in enumerate(POSITIONS):
+            rule, wait = f"{fault} {request} nth={nth}", list(WAITS)[(row + column) % 2]
+            yield Cell(client, version, flaw, rule, orders, wait)
 
 
 class Broker:
@@ -82,7 +91,7 @@ class Broker:
         self.notes: list[str] = []
 
     def request(self, path: str, body: str | None = None) -> Any:
-        with closing(HTTPConnection(self.page, timeout=2 * TIMEOUT)) as connection:
+        with closing(HTTPConnection(self.page, timeout=3 * TIMEOUT)) as connection:
             connection.request("GET" if body is None else "POST", path, body)
             response = connection.getresponse()
             text = response.read().decode()
@@ -126,7 +135,7 @@ class Broker:
         self.services.send("start", name, *words)
         try:
             self.await_service(name, "working")  # an earlier wait only costs CPU time
-            self.request(f"/api/wait/group?group={name}&topic=orders")
+            self.request(WAITS[cell.wait].format(name))
             receipts = self.request("/api/wait/records?topic=receipts")
             self.await_service(name, "resting")
             self.request(f"/api/faults/{rule}/hits?wait=1")
@@ -199,7 +208,8 @@ def main() -> int:
         "--only",
         default="",
         help="a regular expression for cells, which have names such as "
-        "'java transactions=2 loses: drop api=EndTxn nth=1 of 3'",
+        "'java transactions=2 loses: "
+        "drop api=EndTxn txid=billing-* nth=1 of 3, idle'",
     )
     args = parser.parse_args()
     verdicts: Counter[tuple[str, str]] = Counter()
