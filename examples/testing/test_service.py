@@ -11,7 +11,7 @@ INPUT, OUTPUT, DEAD = "orders", "receipts", "dead-letters"
 QUIET_MS = 1500
 REDELIVERY = f"error api=OffsetCommit topic={INPUT} code=UNKNOWN_MEMBER_ID"
 LOST_RESPONSE = f"lose-response api=Produce topic={OUTPUT}"
-REJECTED_WRITE = f"error api=Produce topic={OUTPUT} code=TOPIC_AUTHORIZATION_FAILED"
+REJECTED_WRITE = f"error api=Produce topic={OUTPUT} code=INVALID_RECORD"
 
 pytestmark = pytest.mark.oncelog(
     f"--topic={INPUT}", f"--topic={OUTPUT}", f"--topic={DEAD}", f"--set=oncelog.idle.quiet.ms={QUIET_MS}"

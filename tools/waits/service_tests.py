@@ -40,7 +40,7 @@ POISON_BILLED = re.escape("assert [b'1', b'2', b'bad'] == [b'1', b'2']")
 STOPPED = r"TimeoutError: .*\bbilling\b"
 
 # What each test's id contains.
-LOST, REJECTED, REDELIVERY = "lose-response", "AUTHORIZATION", "OffsetCommit"
+LOST, REJECTED, REDELIVERY = "lose-response", "INVALID_RECORD", "OffsetCommit"
 POISON, CRASH = "test_poison_record", "test_crash"
 
 
