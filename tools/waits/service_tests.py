@@ -29,7 +29,7 @@ ROOT = HERE.parent.parent
 TESTS = "test_service.py"
 PYTEST = [sys.executable, "-B", "-m", "pytest", "-p", "no:cacheprovider"]
 PYTEST += ["-p", "oncelog.pytest_plugin"]
-START_GAP = 1  # seconds between two starts, so that few JVMs start at the same time
+START_GAP = 1  # seconds between the starts of two tests
 
 TRANSACTION = "error api=TxnOffsetCommit topic=orders code=ILLEGAL_GENERATION"
 BILLED_TWICE = re.escape("assert [b'1', b'2', b'2'] == [b'1', b'2']")
@@ -52,6 +52,8 @@ class Service:
     """The tests that the faulty form fails, each with a pattern for the message."""
     constants: dict[str, object] = field(default_factory=dict)
     """The constants of the tests that differ from the page."""
+    slots: threading.Semaphore = field(default_factory=lambda: threading.Semaphore(10))
+    """Limits its concurrent tests, because JVMs that start together can time out."""
 
 
 def services(args: argparse.Namespace) -> list[Service]:
@@ -74,6 +76,7 @@ def services(args: argparse.Namespace) -> list[Service]:
             spring,
             {POISON: POISON_BILLED},
             {"INPUT, OUTPUT, DEAD": ("orders", "receipts", "orders-dlt")},
+            threading.Semaphore(2),
         ),
         Service(
             "aiokafka",
@@ -101,6 +104,7 @@ class Cell:
     test: str
     expected: str | None
     """A pattern for the message of its failure, or None if it must pass."""
+    slots: threading.Semaphore
 
     def __str__(self) -> str:
         return f"{self.form}: {self.test.removeprefix(f'{TESTS}::')}"
@@ -130,7 +134,9 @@ def prepare(service: Service, form: str, scratch: Path) -> list[Cell]:
         (test,) = (test for test in tests if part in test)
         expected[test] = pattern
     name = f"{service.name} {form}"
-    return [Cell(name, directory, test, expected.get(test)) for test in tests]
+    return [
+        Cell(name, directory, test, expected.get(test), service.slots) for test in tests
+    ]
 
 
 def judge(report: str, output: str, expected: str | None) -> str | None:
@@ -168,13 +174,13 @@ def judge(report: str, output: str, expected: str | None) -> str | None:
 
 def play(number: int, cell: Cell, starting: threading.Lock) -> bool:
     """Run a test, and print and return whether it had the expected result."""
-    with starting:
-        time.sleep(START_GAP)
     files = cell.directory / str(number)
     report, log = files.with_suffix(".xml"), files.with_suffix(".log")
     command = [*PYTEST, f"--basetemp={files}", f"--junitxml={report}", "-rA", cell.test]
-    start = time.monotonic()
-    with log.open("w") as output:
+    with cell.slots, log.open("w") as output:
+        with starting:
+            time.sleep(START_GAP)
+        start = time.monotonic()
         subprocess.run(command, cwd=cell.directory, stdout=output, stderr=output)
     took = f"{time.monotonic() - start:3.0f} s"
     problem = judge(report.read_text(), log.read_text(), cell.expected)
@@ -199,7 +205,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--program", default=str(ROOT / "bin/oncelog"))
     for flag in "--cache", "--spring", "--streams":
         parser.add_argument(flag, required=True, help="run.sh sets it")
-    parser.add_argument("--parallel", type=int, default=24, help="tests at a time")
+    parser.add_argument("--parallel", type=int, default=32, help="tests at a time")
     parser.add_argument("--keep", action="store_true", help="keep the tests' output")
     parser.add_argument(
         "--only",
