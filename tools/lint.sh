@@ -109,12 +109,13 @@ END
 files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs"
 (
   cd ../../tools/interop/js
-  "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --check ./*.js
+  "$cache/js/node_modules/.bin/prettier" --log-level warn --no-semi --single-quote --print-width 140 --check ./*.js ../../waits/billing/*.js
   "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" --global require,module ./*.js
 )
 
+(cd ../../tools/waits/billing && "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" --global require,module ./*.js)
 once java "google-java-format $format" install_java
 files '*.java' '../projects/*.java' ../../tools/{waits,followers,outages}/*.java ../../tools/interop/java/Driven*.java \
-  ../../tools/containers/java/CatchUp.java |
+  ../../tools/containers/java/CatchUp.java ../../tools/waits/billing/*/*.java |
   xargs java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed
 echo "lint: no problems"

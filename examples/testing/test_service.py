@@ -1,7 +1,7 @@
 import os
 import subprocess
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -67,6 +67,8 @@ def test_crash(kafka, service, tmp_path):
     kafka.fault(rule)
     send_order(kafka, "2")
     kafka.wait_for_hit(rule)
+    with suppress(TimeoutError):
+        kafka.wait_until_idle(timeout=7)  # lets an auto-commit overtake the write
     service.kill()
     service.wait()
     kafka.clock("2m")  # ends its session and its transaction

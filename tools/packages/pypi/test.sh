@@ -69,16 +69,15 @@ grep -q 'Late metadata: rdkafka was told that the new topic orders is unknown' "
 snippet python 'Repair it' strict.md >>race.py
 ONCELOG_STRICT=1 pytest -q -W error race.py
 
-crash='Crash your service at a chosen step'
-snippet python "$crash" faults.md >test_crash.py
-cp "$examples/shop.py" .
-fails "assert \[\] == \[b'order-1'\]" pytest test_crash.py
-repair=$(snippet diff "$crash" faults.md)
-python - "$(sed -n 's/^-//p' <<<"$repair")" "$(sed -n 's/^+//p' <<<"$repair")" <<<'import sys, pathlib
-service = pathlib.Path("shop.py")
-service.write_text(service.read_text().replace(*sys.argv[1:]))'
-pytest -q -W error test_crash.py
-ONCELOG_STRICT=1 pytest -q -W error test_crash.py
+snippet python 'The tests' service-tests.md | diff - "$examples/test_service.py"
+cp "$examples/service.py" .
+variant test_service.py 's/^QUIET_MS = .*/QUIET_MS = 100/'
+pytest -q -W error -n 5 test_service.py
+variant service.py 's/receipt-\{order\[.id.\]\}/receipt-{time.time()}/'
+fails "assert \[b'1', b'2', b'2'\]" pytest test_service.py -k OffsetCommit
+variant service.py 's/"enable.auto.commit": False/"auto.commit.interval.ms": 500/'
+variant test_service.py 's/^QUIET_MS = .*/QUIET_MS = 100/; s/timeout=7/timeout=2/'
+fails "assert \[b'1', b'3'\]" pytest test_service.py -k crash
 
 differs="assert \[b'paid order"
 variant billing.py 's/^    producer.send.*/&\n&/' # duplicates
