@@ -67,6 +67,7 @@ var literalZeros = []string{
 // otherZeros explains the remaining settings.
 var otherZeros = map[string]string{
 	"max.decompressed.message.bytes":                         "Kafka refuses it, so the broker warns and uses the default",
+	"broker.session.timeout.ms":                              "only the fault proxy reads it; see TestWritesWaitAsLongAsOnKafka",
 	"compression.zstd.level":                                 "zstd itself takes 0 for its default level",
 	"queued.max.request.bytes":                               "see TestZeroQueuedBytesIsNoLimit",
 	"group.initial.rebalance.delay.ms":                       "brokertest sets 0 for every test",

@@ -199,7 +199,10 @@ func TestWritesWaitAfterTheKillOfTheOnlyBroker(t *testing.T) {
 		s := stallScene{T: t, Cluster: c, victim: 1, healthy: c.Servers[0]}
 		write := s.writer(0)
 		c.Fault(t, "kill for=1s")
-		s.want(map[string]step{"write": {write, sessionTimeout}})
+		s.pass(2 * time.Second)
+		first := func() error { return s.client(kgo.AllowAutoTopicCreation()).ProduceSync(s.Context(), &kgo.Record{Topic: "new"}).FirstErr() }
+		const left = sessionTimeout - 2*time.Second
+		s.want(map[string]step{"write": {write, left}, "a new topic": {first, left}})
 	})
 }
 
@@ -306,6 +309,38 @@ func TestAStalledWriteTimesOut(t *testing.T) {
 			return wantError(s.commitOnce(s.Context(), s.rawClient(), 7), kerr.CoordinatorNotAvailable)
 		}, commitTimeout}})
 		s.wantCommitted(7)
+	})
+}
+
+// On Kafka, a client cannot reach a killed leader.
+func TestAWriteThatTimesOutAtAKilledLeaderIsNotStored(t *testing.T) {
+	for name, options := range map[string][]kgo.Opt{
+		"by the timeout of its request": {kgo.ProduceRequestTimeout(2 * time.Second)},
+		"because its client has gone":   nil,
+	} {
+		inStallScene(t, name, nil, func(s stallScene) {
+			client := s.client(append(options, kgo.DisableIdempotentWrite())...)
+			mustSucceed(s.T, writeOrder(s.T, client, led, "x"))
+			defer s.fault("kill")()
+			client.Produce(s.Context(), &kgo.Record{Topic: "orders", Partition: led}, nil)
+			s.pass(5 * time.Second)
+			client.Close()
+			s.pass(sessionTimeout)
+			if stored := s.endOffset(led); stored != 1 {
+				s.Errorf("%d records, want only the first", stored)
+			}
+		})
+	}
+}
+
+// Kafka's coordinator decides on the arrival of EndTxn, and only its response waits for the followers.
+func TestAStalledCommitDoesNotLetItsTransactionExpire(t *testing.T) {
+	inStallScene(t, "kill", map[string]string{"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"}, func(s stallScene) {
+		payer := s.client(kgo.TransactionalID("pay"), kgo.TransactionTimeout(10*time.Second))
+		mustSucceed(s.T, payer.BeginTransaction(), writeOrder(s.T, payer, followed, "paid"))
+		s.pass(4 * time.Second)
+		defer s.fault("kill")()
+		s.want(map[string]step{"commit": {func() error { return payer.EndTransaction(s.Context(), kgo.TryCommit) }, sessionTimeout}})
 	})
 }
 

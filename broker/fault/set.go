@@ -260,6 +260,7 @@ func (s *Set) Clear() {
 // a killed broker runs again. It then forgets all hits, because they belong to the data before a reset.
 func (s *Set) End(ctx context.Context) error {
 	commits.Of(s).Clients.DropClosed() // a reset follows, and must not race with the requests that are released
+	commits.Of(s).EndedEarly.Store(false)
 	s.Clear()
 	defer commits.Of(s).Clear()
 	s.mu.Lock()

@@ -3,12 +3,15 @@ package proxy
 import (
 	"bufio"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync/atomic"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/hangup"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -71,6 +74,16 @@ func (s *side) beginFrame(minSize, maxSize int32) (size int, head []byte, err er
 func (s *side) endFrame() error {
 	s.within = false
 	return s.SetReadDeadline(time.Time{})
+}
+
+// hasEnded reports whether the peer has closed the connection, even behind frames that are not read yet. It must be called
+// between two frames.
+func (s *side) hasEnded() bool {
+	if hangup.Seen(s.Conn) || s.SetReadDeadline(time.Now().Add(time.Millisecond)) != nil {
+		return true
+	}
+	_, err := s.in.Peek(s.in.Size()) // for other systems and networks, on which more bytes than these hide the end
+	return s.endFrame() != nil || err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // noEOF converts io.EOF to io.ErrUnexpectedEOF, for a stream that ends within a frame.

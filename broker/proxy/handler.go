@@ -168,12 +168,14 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), endTime)
 	defer cancel()
 	id := r.PathValue("id")
+	endedEarly := &commits.Of(h.faults).EndedEarly
+	endedEarly.Store(early) // first, so that a stall outlasts the rule
 	err := h.faults.Finish(ctx, id)
+	endedEarly.Store(early && err == nil)
 	if errors.Is(err, fault.ErrNoRule) {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return
 	}
-	commits.Of(h.faults).EndedEarly.Store(early && err == nil)
 	var doubts []string
 	if err != nil || !early {
 		doubts, err = h.faults.Judge(id, err, h.clients.Load() == 0)

@@ -273,6 +273,9 @@ func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error
 			return context.Cause(ctx)
 		}
 	}
+	if err := s.awaitStalledResponse(ctx, e); err != nil {
+		return err
+	}
 	e.settle()
 	if err := s.forwardResponse(ctx, e); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -124,6 +125,9 @@ func (p *Proxy) survey(ctx context.Context, node int32) *victim {
 		return &victim{node: node, other: leader}
 	}
 	v := &victim{node: node, roles: map[string][]role{}, other: follower}
+	if len(metadata.Brokers) == 1 {
+		v.other = leader
+	}
 	for _, t := range metadata.Topics {
 		v.roles[protocol.ValueOr(t.Topic, "")] = rolesOf(node, t.Partitions)
 	}
@@ -207,10 +211,16 @@ func (p *Proxy) watchStall(s *stall) {
 	ticker := time.NewTicker(returnCheck)
 	defer ticker.Stop()
 	for s.role == leader || p.config.Stalls.Brokers.State(s.victim.node) != "" {
+		finished := s.hit.Finished()
+		if commits.Of(p.faults).EndedEarly.Load() { // the broker returns, but the test goes on
+			finished = nil
+		}
 		select {
 		case <-ticker.C:
-		case <-s.hit.Finished():
-			return
+		case <-finished:
+			if !commits.Of(p.faults).EndedEarly.Load() {
+				return
+			}
 		case <-s.ctx.Done():
 			return
 		}

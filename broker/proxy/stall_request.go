@@ -41,7 +41,8 @@ type replicatedWrite struct {
 
 	// These are set once a stall holds it.
 	turn     *turn
-	timedOut bool      // it was forwarded at its timeout
+	timedOut bool      // it was let go at its timeout
+	isSent   bool      // the broker has got it at once, and its response is held instead
 	executed func()    // tells the waits that the broker has executed it, or never will
 	answered chan bool // receives whether the client has got the response
 }
@@ -99,25 +100,49 @@ func (s *session) isCutOff() bool {
 }
 
 // awaitStalls blocks while a stall holds the request of e, or until the request's timeout. It returns an error if ctx
-// ends first.
+// ends first, or if the request must not reach the broker.
 func (s *session) awaitStalls(ctx context.Context, e *exchange) error {
 	w := e.replicated
 	if w == nil || e.silent {
 		return nil
 	}
-	next := s.stallFor(w)
-	if next == nil {
+	first := s.stallFor(w)
+	if first == nil {
 		return nil
 	}
-	if w.executed = s.p.trackStalled(e, next); s.isCutOff() {
+	if w.executed = s.p.trackStalled(e, first); s.isCutOff() {
 		return nil
 	}
 	w.answered = make(chan bool, 1)
+	lacksLeader := slices.ContainsFunc(s.p.stalls.active(), func(one *stall) bool { return one.role == leader && one.holds(w) })
+	if w.isSent = w.topic != "" && !lacksLeader; w.isSent { // Kafka's coordinator checks a request on its arrival
+		return nil
+	}
+	if err := s.waitOut(ctx, e); err != nil {
+		return err
+	}
+	if lacksLeader && (w.timedOut || s.client.hasEnded()) { // on Kafka, no broker has received it
+		return errFault
+	}
+	return nil
+}
+
+// awaitStalledResponse blocks while a stall holds the response of e, or until the request's timeout.
+func (s *session) awaitStalledResponse(ctx context.Context, e *exchange) error {
+	if e.replicated == nil || !e.replicated.isSent {
+		return nil
+	}
+	return s.waitOut(ctx, e)
+}
+
+// waitOut blocks until no stall holds e and its turn has come, or until its timeout. It returns an error if ctx ends first.
+func (s *session) waitOut(ctx context.Context, e *exchange) error {
+	w := e.replicated
 	var timeout <-chan time.Time
 	if w.timeout > 0 {
 		timeout = time.After(w.timeout)
 	}
-	for ; next != nil; next = s.stallFor(w) {
+	for next := s.stallFor(w); next != nil; next = s.stallFor(w) {
 		earlier := w.turn
 		w.turn = s.p.stalls.join(next, s.node, e.event.ClientID)
 		earlier.leave() // only now, so that neither the end of a test nor a later request slips in between

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -74,6 +75,24 @@ func TestTheEndOfATestWaitsForItsStalledRequests(t *testing.T) {
 		}
 		s.wantStalled("after the test", 0)
 	})
+}
+
+func TestAStallOutlastsARuleThatEndsEarly(t *testing.T) {
+	for _, test := range []struct {
+		ends []string
+		wait time.Duration
+	}{{[]string{"?early=true"}, testSession}, {[]string{"?early=true", ""}, 0}} {
+		inStallingShop(t, fmt.Sprint(len(test.ends)), func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+			id, began := s.rule("kill"), time.Now()
+			s.hits(id)
+			for _, query := range test.ends {
+				s.proxy.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end"+query, nil))
+			}
+			if conn.must(write); time.Since(began).Round(time.Second) != test.wait {
+				s.Errorf("the write has waited %v, want %v", time.Since(began), test.wait)
+			}
+		})
+	}
 }
 
 func TestAFastRuleCausesNoStall(t *testing.T) {

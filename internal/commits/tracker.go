@@ -291,7 +291,6 @@ func (t *Tracker) pruneLocked() {
 func (t *Tracker) Clear() {
 	t.Progress.forgetOffsets()
 	t.Offsets.Forget()
-	t.EndedEarly.Store(false)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries, t.offsets, t.staged = nil, nil, 0

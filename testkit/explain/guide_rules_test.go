@@ -1,7 +1,6 @@
 package explain_test
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,9 +32,7 @@ type guideScenario struct {
 	cluster   bool          // of three brokers
 	node      string        // the id of the single broker, if it is not 1
 	client    string        // of the service, if it is not billing
-	output    string        // the topic of the receipts, if it is not receipts
 	txid      string        // of the service
-	earlier   string        // a rule that the guide adds first
 	midway    bool          // the rule is added while the service has written its receipts, but not committed
 	endsAfter time.Duration // the test ends the rule, because clients may not get past it
 	fails     string        // a part of the error, if the guide shows a mistake
@@ -51,13 +48,14 @@ var (
 var guideScenarios = map[string][]guideScenario{
 	"bump-epoch txid=pay-1": {{txid: "pay-1", midway: true}},
 	"delay api=ListOffsets for=500ms at=request per=connection": plain,
-	"drop api=Produce topic=confirmations then=hang":            {{output: "confirmations"}},
 	"drop api=Produce topic=receipts then=hang":                 plain,
 
 	"error api=EndTxn client=oncelog-conformance code=INVALID_TXN_STATE":   {{txid: "billing", client: "oncelog-conformance"}},
 	"error api=Heartbeat group=billing code=REBALANCE_IN_PROGRESS":         plain,
 	"error api=OffsetCommit group=billing idle=no code=ILLEGAL_GENERATION": plain,
 	"error api=OffsetCommit group=billing code=REBALANCE_IN_PROGRESS":      plain,
+	"error api=OffsetCommit topic=orders code=UNKNOWN_MEMBER_ID":           plain,
+	"error api=Produce topic=receipts code=INVALID_RECORD":                 plain,
 	"error api=Produce topic=orders code=NOT_LEADER_OR_FOLLOWER":           plain,
 	"error api=Produce topic=receipts code=TOPIC_AUTHORIZATION_FAILED":     {{}, {txid: "billing"}},
 	"error api=TxnOffsetCommit group=billing code=ILLEGAL_GENERATION":      transactional,
@@ -112,7 +110,7 @@ func TestEachRuleOfTheGuidesHasAScenario(t *testing.T) {
 			return err
 		}
 		text, err := fs.ReadFile(guides, path)
-		for _, rule := range rulesIn(string(text)) {
+		for _, rule := range rulesIn(strings.NewReplacer("{INPUT}", "orders", "{OUTPUT}", "receipts").Replace(string(text))) {
 			if delete(unused, rule); len(guideScenarios[rule]) == 0 {
 				t.Errorf("%s has the rule %q: add it to guideScenarios", path, rule)
 			}
@@ -147,7 +145,6 @@ func TestACorrectServicePassesWithUnknownMemberID(t *testing.T) {
 }
 
 func (s guideScenario) check(t *testing.T, rule string) {
-	s.output = cmp.Or(s.output, "receipts")
 	t.Run(rule, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			if err := s.play(s.open(t), rule); (err == nil) != (s.fails == "") || !strings.Contains(fmt.Sprint(err), s.fails) {
@@ -165,7 +162,7 @@ func (s guideScenario) open(t *testing.T) *devCluster {
 	if s.node != "" {
 		properties["node.id"] = s.node
 	}
-	return openDevCluster(t, brokers, properties, "orders", s.output)
+	return openDevCluster(t, brokers, properties, "orders", "receipts")
 }
 
 // play returns an error if the rule misses, or if a test with the default timeout of a wait would fail.
@@ -180,9 +177,6 @@ func (s guideScenario) play(c *devCluster, rule string) error {
 		if s.endsAfter > 0 {
 			time.AfterFunc(s.endsAfter, func() { c.faults.Clear() })
 		}
-	}
-	if s.earlier != "" {
-		add(s.earlier)
 	}
 	if !s.midway {
 		add(rule)
@@ -223,7 +217,7 @@ func (s guideScenario) order(c *devCluster) {
 // compareReceipts requires each receipt at least once, and with transactions exactly once.
 func (s guideScenario) compareReceipts(c *devCluster) error {
 	var got []string
-	for _, receipt := range readtest.ToEnd(c, c.client(), kgo.ReadCommitted(), s.output) {
+	for _, receipt := range readtest.ToEnd(c, c.client(), kgo.ReadCommitted(), "receipts") {
 		got = append(got, string(receipt.Value))
 	}
 	if slices.Sort(got); s.txid == "" {
@@ -237,7 +231,7 @@ func (s guideScenario) compareReceipts(c *devCluster) error {
 
 // start starts the service. The channel is closed when that has written its first receipts.
 func (s guideScenario) start(c *devCluster) (*billing, <-chan struct{}) {
-	written, options := make(chan struct{}), []kgo.Opt{kgo.DefaultProduceTopic(s.output), kgo.DisableAutoCommit()}
+	written, options := make(chan struct{}), []kgo.Opt{kgo.DefaultProduceTopic("receipts"), kgo.DisableAutoCommit()}
 	if s.client != "" {
 		options = append(options, kgo.ClientID(s.client))
 	}

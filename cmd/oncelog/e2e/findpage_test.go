@@ -36,7 +36,8 @@ import (
 // pageCommands lists each command that uses a page, with its arguments. In this order, each finds the state that it needs.
 var pageCommands = []struct{ name, args string }{
 	{"group describe", "packers"}, {"txn explain", "pay-1"}, {"txn expire", "pay-1"}, {"why", ""}, {"why", "orders:0@0"},
-	{"wait group", "readers --topic orders --timeout 1s"}, {"demo run", "payments"}, {"monitor", ""},
+	{"wait group", "readers --topic orders --timeout 1s"}, {"wait idle", "--timeout 1s"},
+	{"demo run", "payments"}, {"monitor", ""},
 	{"fault add", "drop api=Produce"}, {"fault list", ""}, {"fault hits", ""}, {"fault next", "1"}, {"fault remove", "1"},
 	{"fault clear", ""}, {"clock", "+1h"}, {"clear", ""}, {"reset", ""},
 }

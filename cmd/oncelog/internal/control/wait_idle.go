@@ -66,7 +66,7 @@ func findConsole(ctx context.Context, a *cli.App, consoles *cli.EventFlags) (pag
 		return page, err
 	}
 	if len(found) == 0 {
-		return page, cli.Failed(cli.ExitFailed, "%s. This wait needs the console of oncelog dev: pass its address with --console. "+
+		return page, cli.Failed(cli.ExitUnreachable, "%s. This wait needs the console of oncelog dev: pass its address with --console. "+
 			"With other brokers, use oncelog wait group", strings.Join(missing, "; "))
 	}
 	page.Address = found[0]
