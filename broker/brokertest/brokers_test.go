@@ -142,7 +142,7 @@ func TestAHoldEndsAfterItsTime(t *testing.T) {
 		var calls atomic.Int32
 		own := func(context.Context, string, string, int32) { calls.Add(1) }
 		s := brokertest.Start(t, brokertest.Options{Topics: withOrders, HoldTransaction: own})
-		s.Fault(t, "hold-markers api=EndTxn for=5s")
+		s.Fault(t, "hold-markers api=EndTxn txid=pay for=5s")
 		mustSucceed(t, beginPayment(t, s).EndTransaction(t.Context(), kgo.TryCommit))
 		began := time.Now()
 		wantPayment(t, s, true)

@@ -13,13 +13,16 @@ import (
 // take its hits. The fault of a broker needs no names, because it affects all clients.
 func (r *Rule) CheckForTest() error {
 	m := &r.Match
-	affectsOneClient := !r.Act.Apart() || r.Act == Expire || r.Act == BumpEpoch
+	affectsOneClient := !r.Act.Apart() || slices.Contains([]Act{Expire, BumpEpoch, HoldMarkers, HoldCoordinator}, r.Act)
 	namesProducer := m.ProducerID != nil || isName(m.Transactional)
 	switch {
 	case r.Times == 0 || r.AtOnce() || !affectsOneClient:
 	case len(m.APIs) == 0:
 		return errors.New("in a test, this rule needs api=, because any other request could use it up. " +
 			"Name the request that you mean, such as api=Produce topic=receipts")
+	case slices.ContainsFunc(m.APIs, isLookup) && slices.ContainsFunc(m.APIs, func(api int16) bool { return !isLookup(api) }):
+		return errors.New("in a test, this rule needs times=all, because a lookup could use it up before the other requests of api=. " +
+			"Or write one rule for each request")
 	case slices.Contains(m.APIs, kmsg.EndTxn.Int16()) && !namesProducer:
 		return errors.New("in a test, a rule for EndTxn needs txid= or pid=, because any other producer could use it up. " +
 			"Name your service's transactional id, such as txid=billing-*; a bare * names nothing")
@@ -28,6 +31,11 @@ func (r *Rule) CheckForTest() error {
 			"Name a topic that your service writes, such as topic=receipts; a bare * names nothing")
 	}
 	return nil
+}
+
+// isLookup reports whether a client sends the request with this key only to prepare its work.
+func isLookup(api int16) bool {
+	return slices.Contains([]kmsg.Key{kmsg.Metadata, kmsg.ApiVersions, kmsg.FindCoordinator}, kmsg.Key(api))
 }
 
 // isName reports whether a pattern rules out some names.

@@ -23,6 +23,8 @@ func TestWhichRulesATestMayUse(t *testing.T) {
 		"drop api=EndTxn txid=*":               txid,
 		"drop api=Produce,EndTxn topic=orders": txid,
 		"bump-epoch api=EndTxn":                txid,
+		"hold-markers api=EndTxn":              txid,
+		"drop api=Metadata,Produce topic=a":    "needs times=all",
 
 		"drop api=Produce topic=orders":      "",
 		"drop api=Produce topic=orders.*":    "",

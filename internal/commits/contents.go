@@ -121,10 +121,10 @@ func (t *Contents) Judge(ruleID string) (note string, err error) {
 		return "", errors.New(missedRecords + orAny)
 	case greatest == NoRecords:
 		return "", errors.New("has hit only fetches without records that it selects. " +
-			"Name the fetch with api=, and add idle=no, so that it waits for such a record" + orAny)
+			"Add idle=no, so that it waits for such a record" + orAny)
 	case greatest == SameOffsets:
 		return "", errors.New("has hit only commits that changed no offset, or other idle requests. " +
-			"Name the commit with api=, and add idle=no, so that it waits for a new offset" + orAny)
+			"Add idle=no, so that it waits for a new offset" + orAny)
 	default:
 		return notes[greatest], nil
 	}

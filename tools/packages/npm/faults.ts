@@ -6,6 +6,20 @@ import { atEndOfBody } from './runners'
 /** Milliseconds that the broker may take to end a rule. No timeout of a test runner applies to that request. */
 const endTimeout = 60_000
 
+// eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
+const { nextTick } = process
+
+/** Runs a request with the real nextTick, which Node's HTTP client needs. A test may leave its fake timers to its teardown. */
+async function withRealTicks(request: () => Promise<void>): Promise<void> {
+  const own: unknown = Reflect.get(process, 'nextTick')
+  process.nextTick = nextTick
+  try {
+    await request()
+  } finally {
+    if (own !== nextTick) Reflect.set(process, 'nextTick', own)
+  }
+}
+
 /** The active rules of the broker whose page is at an address. */
 export class Faults {
   private readonly active = new Set<string>()
@@ -18,7 +32,7 @@ export class Faults {
   async add(rule: string): Promise<void> {
     atEndOfBody(async () => {
       const [result] = await Promise.allSettled([added]) // the test may not have waited for it
-      if (result.status === 'fulfilled') await this.end([result.value])
+      if (result.status === 'fulfilled') await withRealTicks(() => this.end([result.value]))
     })
     const added = this.askToAdd(rule)
     await added
