@@ -113,7 +113,8 @@ function faultOf(hits, isActive, now, notes) {
   if (last.lasting && !lasts && !keys.has('for')) keys.set('for', duration(to - Date.parse(last.at), notes))
   aimAtService(act, keys, hits, notes)
   limitTimes(keys, hits.length, isActive)
-  if (keys.get('times') !== 'all' && !ofAllClients.includes(act)) nameTarget(keys, hits, notes)
+  const affectsOneClient = !ofAllClients.includes(act) || (act.startsWith('hold-') && keys.has('api'))
+  if (keys.get('times') !== 'all' && affectsOneClient) nameTarget(keys, hits, notes)
   return { act, keys, from: Date.parse(added), to, lasts }
 }
 
@@ -152,6 +153,8 @@ function nameTarget(keys, hits, notes) {
     if (!keys.has('idle') && canBeIdle(keys)) keys.set('idle', 'any')
   }
   const apis = keys.get('api').split(',')
+  const work = apis.filter(api => !['Metadata', 'ApiVersions', 'FindCoordinator'].includes(api))
+  if (work.length > 0) keys.set('api', work.join(',')) // a lookup could use the rule up
   const isNamed = (/** @type {string} */ key) => /[^*]/.test(keys.get(key) ?? '')
   const name = (/** @type {string} */ key, /** @type {string[]} */ seen, /** @type {string} */ placeholder) => {
     const found = seen.find(value => /^[\w.-]+$/.test(value ?? '') && !(key === 'txid' && isOfPage(value)))
