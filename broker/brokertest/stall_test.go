@@ -200,7 +200,9 @@ func TestWritesWaitAfterTheKillOfTheOnlyBroker(t *testing.T) {
 		write := s.writer(0)
 		c.Fault(t, "kill for=1s")
 		s.pass(2 * time.Second)
-		first := func() error { return s.client(kgo.AllowAutoTopicCreation()).ProduceSync(s.Context(), &kgo.Record{Topic: "new"}).FirstErr() }
+		first := func() error {
+			return s.client(kgo.AllowAutoTopicCreation()).ProduceSync(s.Context(), &kgo.Record{Topic: "new"}).FirstErr()
+		}
 		const left = sessionTimeout - 2*time.Second
 		s.want(map[string]step{"write": {write, left}, "a new topic": {first, left}})
 	})

@@ -27,7 +27,9 @@ func AndMore(list string, more int) string {
 // For a group, it also suggests a name with a prefix or a suffix, which frameworks add.
 func NoSuch(kind, name string, known []string) string {
 	suggestion := DidYouMean(name, known)
-	extends := func(other string) bool { return other != name && (strings.HasPrefix(other, name) || strings.HasSuffix(other, name)) }
+	extends := func(other string) bool {
+		return other != name && (strings.HasPrefix(other, name) || strings.HasSuffix(other, name))
+	}
 	if i := slices.IndexFunc(known, extends); suggestion == "" && kind == "group" && name != "" && i >= 0 {
 		suggestion = "; did you mean " + known[i] + "?"
 	}

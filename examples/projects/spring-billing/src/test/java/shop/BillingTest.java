@@ -100,7 +100,9 @@ class BillingTest {
     verify(mailer, times(3)).send(invoice);
   }
 
-  /** Sends orders, and waits until the application is idle. The broker encodes their JSON as Avro. */
+  /**
+   * Sends orders, and waits until the application is idle. The broker encodes their JSON as Avro.
+   */
   private void place(Order... orders) throws Exception {
     for (Order order : orders) {
       kafka.send("orders", NewRecord.ofJson(order.toString()).key(order.getId()));
