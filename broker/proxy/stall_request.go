@@ -272,7 +272,7 @@ func (t *turn) leave() {
 }
 
 // previous returns a channel that is closed when the request before t leaves the queue, among those of the same client for
-// the same broker. It returns nil if there is none.
+// the same broker. It returns nil if t is the first.
 func (t *turn) previous() <-chan struct{} {
 	t.stalls.mu.Lock()
 	defer t.stalls.mu.Unlock()

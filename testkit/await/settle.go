@@ -41,7 +41,7 @@ func (s *survey) stallsBy(rule string) bool {
 	return slices.ContainsFunc(s.Stalls, func(stall commits.Stalled) bool { return stall.Ended.IsZero() && stall.Rule.ID == rule })
 }
 
-// ruleInEffect returns a rule that may keep the service from becoming idle, as its test wants. That does not include a broken broker
+// ruleInEffect returns a rule that may keep the service from becoming idle, as its test intends. That does not include a broken broker
 // for which writes wait, because they go on within its session timeout.
 func (s *survey) ruleInEffect() (fault.Standing, bool) {
 	for _, r := range s.rules() {

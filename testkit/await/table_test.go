@@ -114,7 +114,11 @@ func (c cell) play(s stage, notes *notebook) (verdict string) {
 			s.Error(err)
 		}
 	})
-	if err := s.server.WaitFor(ctx, "billing", "orders"); err != nil {
+	wait := s.server.WaitUntilIdle
+	if c.orders > 1 {
+		wait = func(ctx context.Context) error { return s.server.WaitFor(ctx, "billing", "orders") }
+	}
+	if err := wait(ctx); err != nil {
 		s.Fatal(err)
 	}
 	seen, want := s.keys("receipts", 0), "012"[:c.orders]

@@ -28,7 +28,7 @@ const (
 	IgnoreSetting = "oncelog.idle.ignore"
 )
 
-// A Scope says what belongs to the work of a test.
+// A Scope selects the groups, topics and faults that belong to the work of a test.
 type Scope struct {
 	Quiet time.Duration
 

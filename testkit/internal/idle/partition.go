@@ -34,7 +34,7 @@ func (p *Partition) IsFetchedBy(group string, asMember bool) bool {
 }
 
 // HadMember reports whether a group has had a member in p during the test: one that was assigned p since the test began, or that
-// was still connected after its first record. hasMembers says whether the group has any now, even without a connection.
+// was still connected after its first record. hasMembers is whether the group has any now, even without a connection.
 func (p *Partition) HadMember(group string, hasMembers bool, past *Past) bool {
 	connected, own := int64(0), past.Of(group) // until when
 	for _, a := range p.Assignments {
