@@ -35,7 +35,6 @@ TRANSACTION = "error api=TxnOffsetCommit topic=orders code=ILLEGAL_GENERATION"
 BILLED_TWICE = re.escape("assert [b'1', b'2', b'2'] == [b'1', b'2']")
 NOT_BILLED = re.escape("assert [b'1'] == [b'1', b'2']")
 LOST_IN_CRASH = re.escape("assert [b'1', b'3'] == [b'1', b'2', b'3']")
-TWICE_IN_CRASH = re.escape("assert [b'1', b'2', b'2', b'3'] == [b'1', b'2', b'3']")
 POISON_BILLED = re.escape("assert [b'1', b'2', b'bad'] == [b'1', b'2']")
 STOPPED = r"TimeoutError: .*\bbilling\b"
 
@@ -81,7 +80,7 @@ def services(args: argparse.Namespace) -> list[Service]:
         Service(
             "aiokafka",
             [python, str(sources / "auto_commit.py")],
-            {REDELIVERY: BILLED_TWICE, CRASH: TWICE_IN_CRASH},
+            {REDELIVERY: BILLED_TWICE},
         ),
         Service(
             "kafkajs", [*node, str(sources / "retry-loop.js")], {LOST: BILLED_TWICE}
