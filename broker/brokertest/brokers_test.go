@@ -108,7 +108,7 @@ func TestExpireFailsTheCommit(t *testing.T) {
 }
 
 func TestHoldsKeepATransactionIncomplete(t *testing.T) {
-	for _, rule := range []string{"hold-markers topic=orders", "hold-markers api=EndTxn", "hold-coordinator txid=pay"} {
+	for _, rule := range []string{"hold-markers topic=orders", "hold-markers api=EndTxn txid=pay", "hold-coordinator txid=pay"} {
 		onEachServer(t, rule, func(t *testing.T, s *brokertest.Server) {
 			producer, end := beginPayment(t, s), addRule(t, s, rule)
 			consumer := ordersClient(t, s, nil, kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -181,7 +181,7 @@ func TestABrokerFaultWithoutEffectNeverHappened(t *testing.T) {
 		for _, rule := range []string{
 			"expire txid=other", "expire txid=pay", "expire api=EndTxn txid=other", "expire api=EndTxn txid=pay at=response",
 			"hold-markers txid=other", "hold-markers topic=other", "hold-markers topic=orders partition=1", "hold-markers api=Metadata",
-			"hold-coordinator txid=other", "hold-coordinator api=EndTxn nth=2",
+			"hold-coordinator txid=other", "hold-coordinator api=EndTxn txid=pay nth=2",
 			"kill topic=other", "kill node=3", "kill api=EndTxn txid=other", "kill api=Produce topic=other", "kill api=DescribeTransactions",
 			"pause node=3", "pause topic=other", "isolate topic=other", "fail-disk api=Produce topic=other", "slow-disk by=1s topic=other",
 		} {
