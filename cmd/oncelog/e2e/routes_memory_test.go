@@ -41,6 +41,7 @@ func heavyCalls() map[string][]heavyCall {
 			{target: "/api/wait/records?topic=TOPIC&count=500"}, {target: "/api/wait/records?topic=TOPIC&count=1000000&timeout=1s"},
 		},
 		"GET /api/wait/group": {{target: "/api/wait/group?group=g&topic=TOPIC&timeout=1s"}},
+		"GET /api/wait/idle":  {{target: "/api/wait/idle?timeout=1s"}},
 		"GET /api/records":    {{target: "/api/records?topic=TOPIC"}, {target: "/api/records?topic=TOPIC&group=g&isolation=read_committed"}},
 		"GET /api/overview":   {{target: "/api/overview"}},
 		"GET /api/topic":      {{target: "/api/topic?name=TOPIC"}},
@@ -143,6 +144,9 @@ func TestRoutesHaveBoundedMemory(t *testing.T) {
 		method, path, _ := strings.Cut(route, " ")
 		p.end() // each route starts without the garbage of the last
 		p = start(t, dev...)
+		if strings.HasPrefix(path, "/api/wait/") { // the wait until idle needs no other parameter
+			path += "?timeout=1s"
+		}
 		callRoute(t, p, method, heavyCall{path, oversized}, false)
 		for _, call := range calls {
 			for _, topic := range []string{"packed", "plain"} {
