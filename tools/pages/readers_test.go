@@ -91,7 +91,7 @@ func TestTheInvoiceThatWasChargedTwiceShowsBothDeliveries(t *testing.T) {
 	tb := open(t, browser, b.Console+"/#view=records&q=invoice-3", looks[2])
 	tb.until(t, patience, "an invoice of each scene", `document.querySelectorAll('#rows td.key').length === 4`)
 	tb.hit(t, `//*[@id="rows"]/descendant::td[contains(@class, "key")][3]`)
-	tb.untilText(t, "[data-history=groups]", "the commit of consumer-1 was rejected with UNKNOWN_MEMBER_ID")
+	tb.untilText(t, "[data-history=groups]", "removed consumer-1 from the group, and its commit was rejected with UNKNOWN_MEMBER_ID")
 	tb.hit(t, `//*[@id="rows"]/descendant::td[contains(@class, "key")][4]`)
 	for _, text := range []string{"consumer-1 was closed", "may have processed", "twice: to consumer-1 at", "and again to consumer-2 at"} {
 		tb.untilText(t, "[data-history=groups]", text)
