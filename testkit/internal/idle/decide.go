@@ -193,8 +193,8 @@ func openTransaction(f *Facts) *Obstacle {
 	}
 }
 
-// unreadInput finds a topic of a send that no group reads, or a fixture of which no group reads any topic. A consumer without a
-// group is enough only beside a group that reads other input, because nothing shows when it has done its work.
+// unreadInput returns an obstacle if the test's input has no reader. Each topic of a send needs a group, and so does at least one
+// topic of a fixture. A consumer without a group counts only if a group reads other input, because it commits no offsets.
 func unreadInput(f *Facts) *Obstacle {
 	hasGroup := func(in Input) bool {
 		return slices.ContainsFunc(f.Groups, func(g Group) bool { return slices.Contains(g.Topics, in.Topic) })
