@@ -19,7 +19,10 @@ package conformance
 //	engine_readback.go    tells wrong records from the differences that SHOULD excuses
 //	engine_cases.go       puts the lists of all sections in the order of a report
 //	engine_versions.go    repeats the delivery rules with the oldest API versions
-//	engine_life.go        the cases that txn_life.go generates for several sections of txn
+//	engine_model.go       what consumers must see, after all that a broker has acknowledged
+//	engine_life.go        a producer in that model; the cases that txn_life.go generates for several sections of txn
+//	engine_sequence.go    runs the steps of the area sequence; engine_actions.go has what a step can do
+//	engine_compare.go     compares a broker with the model; engine_shorten.go makes a bug report of a difference
 //	engine_disruption.go  makes the cases of those three areas; engine_state.go has the helpers of their rules
 //	engine_crash.go       runs cases across one crash; engine_restart.go causes it
 //	engine_target.go      restarts the broker if a case crashed it
@@ -114,7 +117,7 @@ func txnOffsets(tv int) []Need {
 }
 
 // Select returns the cases whose id equals a filter or lies below it: the filter "txn/fencing" selects txn/fencing/1.
-// Without filters it returns all cases.
+// Without filters it returns all cases. If cases has the random sequences, the whole id of another seed selects its sequence.
 //
 // Errors: ErrConfig if a filter selects nothing, so that a typo does not count as a pass.
 func Select(cases []Case, filters []string) ([]Case, error) {
@@ -122,6 +125,11 @@ func Select(cases []Case, filters []string) ([]Case, error) {
 		return cases, nil
 	}
 	for _, f := range filters {
+		isKnown := func(c Case) bool { return c.ID == f }
+		last := slices.IndexFunc(cases, func(c Case) bool { return c.ID == fmt.Sprint(seedSection, recordedSeeds) })
+		if seed, isNew := newSeed(f); isNew && last >= 0 && !slices.ContainsFunc(cases, isKnown) {
+			cases = slices.Insert(slices.Clone(cases), last+1, seedCase(seed))
+		}
 		if !slices.ContainsFunc(cases, func(c Case) bool { return c.matches(f) }) {
 			return nil, fmt.Errorf("%w: no conformance case matches %q", ErrConfig, f)
 		}

@@ -125,6 +125,8 @@ func Cases() []Case {
 		enduranceCases,
 		recoveryCases,
 		leaderDisruption.cases(),
+		sequenceWrittenCases,
+		sequenceSeedCases(),
 		crashDisruption.cases(),
 		protocolCloseCases,
 		txnOverflowCases,

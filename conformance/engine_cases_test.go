@@ -49,6 +49,7 @@ func TestIDsAreNeverReused(t *testing.T) {
 		}
 		title, ok := known[c.ID]
 		switch {
+		case c.matches(seedSection): // TestSeedsKeepTheirSteps guards these
 		case !ok && *updateFlag:
 			raw = append(raw, c.ID+"\t"+files[c.ID]+"\t"+c.Title+"\n"...)
 		case !ok:

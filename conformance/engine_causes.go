@@ -43,7 +43,7 @@ var failureHeadings = [...]string{
 var deliveryFirst = slices.Concat(deliveryRules, []string{
 	"topic/delete/2", "topic/delete/3", "group/offset/1", "group/offset/11", "consumer/offset", "consumer/fence", "consumer/rebalance",
 	"group/retain", "consumer/retain", "follower/committed", "share/acknowledge", "share/isolation", "share/lock",
-	crashArea, leaderArea, compactionArea, "endurance",
+	crashArea, leaderArea, compactionArea, sequenceArea, "endurance",
 })
 
 const (
@@ -139,8 +139,10 @@ func failureGroups(failed []Result, kind failureKind) (groups []failureGroup, ca
 		if !found || c.kind() != kind {
 			continue
 		}
-		key := c.groupKey()
-		area := areaOf(one.ID)
+		key, area := c.groupKey(), areaOf(one.ID)
+		if area == sequenceArea { // the values differ with each seed
+			key = difference{what: kindOf(c)}
+		}
 		i := slices.IndexFunc(groups, func(g failureGroup) bool {
 			// Different checks in different areas share an error code only by chance.
 			return g.key == key && (g.area == area || withoutNumbers(stableText(g.example.What)) == withoutNumbers(stableText(c.What)))

@@ -38,6 +38,10 @@ type Config struct {
 	Progress    io.Writer         // receives the header, a line per case and the summary; may be nil
 	Status      io.Writer         // a terminal, on which one status line is updated in place; may be nil
 
+	// Explore, if it is positive, replaces the cases with random sequences of new seeds. The run starts new ones for this long.
+	// Kafka has not run them, so one that differs is a doubt: its verdict is Note, and the report has a Gap.
+	Explore time.Duration
+
 	// Program is the name and the version of the program that runs the cases, such as "oncelog 0.2.0". Reports show it.
 	Program string
 
@@ -47,7 +51,8 @@ type Config struct {
 
 	// Restart kills all brokers, as SIGKILL does, and starts them again with their data. With Start, it need only kill
 	// them. It must return within Timeout, and need not wait until the brokers respond. The cases of the area "crash"
-	// share one call in each repetition. If it is nil, only a Filter selects them, and they are skipped.
+	// and the sequences share one call in each repetition. If it is nil, the random sequences run without it; only a Filter
+	// selects the cases that need it, and they are skipped.
 	Restart func(ctx context.Context) error
 
 	// Dial opens the connections to brokers, for example in the network of a brokertest.Cluster. If it is nil, they use TCP.
@@ -57,8 +62,16 @@ type Config struct {
 // ErrConfig indicates an invalid Config.
 var ErrConfig = errors.New("configuration")
 
-// check returns an error that wraps ErrConfig if Expect names an unknown case or Shard is out of range.
+// check returns an error that wraps ErrConfig if Expect names an unknown case, Shard is out of range, or Explore
+// contradicts another field.
 func (c Config) check() error {
+	namesCases := len(c.Filter) > 0 || c.Shard.Count > 0 || len(c.Expect) > 0 || c.Baseline != nil
+	switch {
+	case c.Explore < 0:
+		return fmt.Errorf("%w: the time of --explore is negative", ErrConfig)
+	case c.Explore > 0 && namesCases:
+		return fmt.Errorf("%w: --explore chooses its own cases, so leave out ids, --shard and --expect", ErrConfig)
+	}
 	known := knownIDs()
 	for _, id := range slices.Sorted(maps.Keys(c.Expect)) {
 		if !known[id] {

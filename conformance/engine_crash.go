@@ -21,7 +21,12 @@ const (
 	offsetsByName = 9 // the last version of OffsetCommit and OffsetFetch with topic names
 )
 
-func (c Case) needsCrash() bool { return c.matches(crashArea) }
+func (c Case) needsCrash() bool { return c.matches(crashArea) || c.matches(restartSection) }
+
+// sharesCrash reports whether c runs in two parts. A random sequence does whenever the run has a crash.
+func (s *suite) sharesCrash(c Case) bool {
+	return c.needsCrash() || c.matches(seedSection) && s.config.Restart != nil
+}
 
 // A crash holds what the suite saw of a crash.
 type crash struct {
@@ -60,27 +65,34 @@ func (s *suite) acrossCrash(ctx context.Context, indexes []int, results []Result
 		results[i] = r
 		out.ends(r, s.config.Brokers)
 	}
-	var waiting []int
-	prepared := map[int]*attempt{}
-	for _, i := range indexes { // in order, because the last cases must be close to the crash
+	prepared := make([]*attempt, len(s.cases))
+	var first sync.Once
+	prepare := func(i int) {
 		out.starts(s.cases[i])
 		a, r := s.begin(ctx, s.cases[i])
 		if a != nil && a.t.afterCrash != nil {
-			if len(waiting) == 0 {
-				s.commitAnOffset(ctx, a.t)
-			}
-			waiting, prepared[i] = append(waiting, i), a
-			continue
+			first.Do(func() { s.commitAnOffset(ctx, a.t) })
+			prepared[i] = a
+			return
 		}
 		if a != nil {
 			r, _ = s.finish(ctx, a)
 		}
 		report(i, r)
 	}
+	// The cases of the area crash come last before it, in order, and first after it, because some must be close to it.
+	ofCrash := func(i int) bool { return s.cases[i].matches(crashArea) }
+	sequences := slices.DeleteFunc(slices.Clone(indexes), ofCrash)
+	indexes = slices.DeleteFunc(slices.Clone(indexes), func(i int) bool { return !ofCrash(i) })
+	s.concurrently(sequences, prepare)
+	for _, i := range indexes {
+		prepare(i)
+	}
+	waiting := slices.DeleteFunc(append(indexes, sequences...), func(i int) bool { return prepared[i] == nil })
 	if len(waiting) == 0 {
 		return
 	}
-	conclude := s.crashOnce(ctx, slices.Collect(maps.Values(prepared)))
+	conclude := s.crashOnce(ctx, slices.DeleteFunc(slices.Clone(prepared), func(a *attempt) bool { return a == nil }))
 	s.concurrently(waiting, func(i int) { report(i, conclude(prepared[i])) })
 }
 

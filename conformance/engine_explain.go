@@ -81,6 +81,8 @@ func sourceFile(id string) string {
 		return "conformance/schemas/levels.go"
 	case isRegistryCase(id):
 		return "conformance/schemas/rules.go"
+	case strings.HasPrefix(id, seedSection):
+		return "conformance/sequence_seed.go"
 	}
 	for line := range strings.Lines(caseList) {
 		if rest, ok := strings.CutPrefix(line, id+"\t"); ok {
@@ -107,7 +109,7 @@ func (e Explanation) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "  code        %s\n", file)
 	}
 	fmt.Fprintf(&b, "  oracle      %s\n", oracleLine(e.Recorded))
-	if e.From != "" {
+	if len(e.Exchanges)+len(e.Looks) > 0 {
 		fmt.Fprintf(&b, "\n  The requests, and the responses of %s. Each exchange is shown once, without retries and polling.\n", e.From)
 		for _, line := range e.Exchanges {
 			request, result, _ := strings.Cut(line, exchangeSeparator)

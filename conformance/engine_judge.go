@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,6 +34,7 @@ type attempt struct {
 	t          *T
 	generation int // of the target
 	seconds    float64
+	shown      *sequence // the failed sequence that the result tells; nil for a.t.sequence
 }
 
 // begin runs the body of c. If the case cannot run, it returns nil and the result.
@@ -49,6 +51,7 @@ func (s *suite) begin(ctx context.Context, c Case) (*attempt, Result) {
 	}
 	a := &attempt{Case: c, generation: s.target.generation(), t: s.newT(ctx, c.ID)}
 	a.t.setup.stepsUnderTest = slices.ContainsFunc(stepsUnderTest, c.matches)
+	a.t.crashComes = s.sharesCrash(c)
 	a.run(ctx, s.config.Timeout, c.Run)
 	return a, Result{}
 }
@@ -67,11 +70,15 @@ func (a *attempt) run(ctx context.Context, timeout time.Duration, body func(*T))
 func (s *suite) finish(ctx context.Context, a *attempt) (r Result, died bool) {
 	t, generation := a.t, a.generation
 	var lost error
-	if t.failed() {
+	failed := t.failed()
+	if failed {
 		died, lost = s.revive(ctx, generation)
 	}
 	if !died && lost == nil {
 		s.cleanUp(ctx, t)
+		if failed && t.sequence != nil {
+			a.shown = s.shortest(ctx, a)
+		}
 		died, lost = s.revive(ctx, generation) // also after a pass: a crash looks like a connection that was rightly closed
 	}
 	if lost != nil {
@@ -91,6 +98,9 @@ func (s *suite) resultOf(ctx context.Context, a *attempt) Result {
 	verdict, why := s.verdict(c, t)
 	r := s.result(c, verdict, why)
 	r.Seconds, r.Checks, r.generation = a.seconds, t.checks, a.generation
+	if shown := cmp.Or(a.shown, t.sequence); shown != nil && t.failed() {
+		r.Steps, r.NeedsRestart = shown.bugReport(), shown.restarted
+	}
 	r.compareWithBaseline(s.config.Baseline)
 	if r.SetupFailed() {
 		r.Reason = strings.TrimSuffix(setupReason+"; "+r.Reason, "; ")
@@ -217,6 +227,8 @@ func (s *suite) verdict(c Case, t *T) (v Verdict, reason string) {
 		return ExpectedFail, "was expected to fail: " + why
 	case c.Level == Should && hasWrongRecords(t.checks):
 		return Fail, "SHOULD allows a refusal, but no wrong records after an acknowledgement"
+	case c.matches(seedSection) && c.Level == Observed:
+		return Note, "a doubt: Kafka has not run this seed, and may differ from the model too"
 	case c.Level == Observed, c.Level == Should && !s.config.Strict:
 		return Note, "differs, and " + string(c.Level) + " allows it"
 	default:

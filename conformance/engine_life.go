@@ -1,30 +1,69 @@
 package conformance
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"time"
 )
 
 // shortTimeout is the timeout of a transaction that is meant to time out. A slow broker must accept its writes within it.
 const shortTimeout = 3 * time.Second
 
-// A life is one cell of the table in txn_life.go: a transactional id, and a model of what consumers must see of it.
+// A life is a producer through all its epochs and instances. It reports its transactions to a model.
 type life struct {
-	t       *T
-	tv      int
-	txid    string
+	t *T
+	*model
+	tv       int          // 0 without transactions
+	call     initCall     // with which an instance starts
+	current  *producer    // nil if no instance can write
+	previous *producer    // as it was at the end of the last epoch, or nil
+	tx       *transaction // the newest, or nil
+}
+
+// become lets next take over. That aborts an open transaction.
+func (l *life) become(next *producer) {
+	if l.tx.isOpen() {
+		l.finish(l.tx, false)
+	}
+	l.previous, l.current = l.current, next
+}
+
+// startInstance starts a new instance of the transactional producer.
+func (l *life) startInstance() { l.become(l.t.producerWith(l.call, l.tv)) }
+
+// transaction returns the open transaction, and begins one in the model if there is none.
+func (l *life) transaction() *transaction {
+	if !l.tx.isOpen() {
+		l.tx = l.begin(time.Duration(cmp.Or(l.call.timeout, transactionTimeout)) * time.Millisecond)
+	}
+	return l.tx
+}
+
+// tryEnd commits or aborts the open transaction, and returns the error code. It does not wait for the markers.
+func (l *life) tryEnd(commit bool) int16 {
+	resp := l.current.endFinally(commit)
+	if resp.ErrorCode != codeNone {
+		return resp.ErrorCode
+	}
+	l.finish(l.tx, commit)
+	if l.tv == 2 {
+		l.previous = l.current.clone()
+		l.current.advance(resp)
+	}
+	return codeNone
+}
+
+// A cell is one cell of the table in txn_life.go: a life with a model of its own.
+type cell struct {
+	life
 	old     *producer // as it was in the first transaction
-	current *producer // nil if no instance can write
 	records bool      // whether transactions write records to log
 	group   string    // for which transactions commit offsets; "" for none
 	log     partition
 	other   partition // gets no records; later transactions commit its offset, so that they hide no wrong offset of log
 
-	writes                  int64
-	open                    bool
-	values, pendingValues   []string
-	offsets, pendingOffsets map[partition]int64
+	writes   int64
+	consumed *partition // whose offset is pending until the cell has seen the transaction end; may be nil
 }
 
 // run runs the row's cells. Transactions that must time out are all opened first, so that the case waits only once.
@@ -36,18 +75,19 @@ func (r lifeRow) run(t *T) {
 		logs, partitions = 1, 3 // each cell has its own group, and only one writes records; the last partition is for existingGroup
 	}
 	tp := t.newTopic(partitions)
-	lives := make([]*life, len(requests))
+	cells := make([]*cell, len(requests))
 	for i, req := range requests {
-		l := &life{t: t, tv: r.tv, txid: t.name("txid"), records: !r.offsets || req.both, log: tp.at(int32(i) % logs), other: tp.at(logs)}
+		l := &cell{records: !r.offsets || req.both, log: tp.at(int32(i) % logs), other: tp.at(logs)}
+		l.life = life{t: t, model: newModel(), tv: r.tv, call: initCall{txid: t.name("txid")}}
 		if r.offsets {
 			l.group = t.existingGroup(tp.at(partitions - 1)) // also waits for the group's coordinator before the timeout starts
 		}
-		lives[i] = l
+		cells[i] = l
 		if r.timesOut {
 			t.quietly(func() { l.start(int32(shortTimeout.Milliseconds())) })
 		}
 	}
-	for i, l := range lives {
+	for i, l := range cells {
 		t.startOver()
 		t.quietly(func() {
 			if !r.timesOut {
@@ -61,77 +101,73 @@ func (r lifeRow) run(t *T) {
 }
 
 // start opens the first transaction, with a timeout in ms.
-func (l *life) start(timeout int32) {
+func (l *cell) start(timeout int32) {
 	defer l.t.fixture()()
-	l.offsets = map[partition]int64{l.log: -1, l.other: -1}
-	l.current = l.t.producerWith(initCall{txid: l.txid, timeout: timeout}, l.tv)
+	l.offsets[keyOf(l.group, l.log)], l.offsets[keyOf(l.group, l.other)] = noOffset, noOffset
+	l.current = l.t.producerWith(initCall{txid: l.call.txid, timeout: timeout}, l.tv)
 	l.write(l.log)
 	l.old = l.current.clone()
 }
 
 // write opens a transaction with a record, an offset of the partition consumed, or both.
-func (l *life) write(consumed partition) {
-	p := l.current
-	l.open = true
+func (l *cell) write(consumed partition) {
+	p, tx := l.current, l.transaction()
 	l.writes++
 	if l.records {
-		l.pendingValues = p.batch(p.next[l.log], 1).values
-		p.begin(l.log).append(l.log, 1)
+		values := p.batch(p.next[l.log], 1).values
+		l.logOf(l.log).append(p.begin(l.log).append(l.log, 1), values, tx)
 	}
 	if l.group != "" {
-		l.pendingOffsets = map[partition]int64{consumed: l.writes}
+		tx.offsets[keyOf(l.group, consumed)], l.consumed = l.writes, &consumed
 		p.addOffset(l.group, consumed, l.writes, nil)
 	}
 }
 
-func (l *life) writeNext() { l.write(l.other) }
+func (l *cell) writeNext() { l.write(l.other) }
+func (l *cell) commit()    { l.end(true) }
+func (l *cell) abort()     { l.end(false) }
 
-func (l *life) commit() {
-	l.current.end(true)
-	l.values = append(l.values, l.pendingValues...)
-	maps.Copy(l.offsets, l.pendingOffsets)
-	l.awaitEnd(waitTime)
-}
-
-func (l *life) abort() {
-	l.current.end(false)
+func (l *cell) end(commit bool) {
+	done := l.t.step()
+	l.t.mustCode(fmt.Sprintf("EndTxn commit=%t", commit), l.tryEnd(commit), codeNone)
+	done()
 	l.awaitEnd(waitTime)
 }
 
 // replace starts a new instance, which aborts an open transaction.
-func (l *life) replace() {
-	l.current = l.t.producerOf(l.txid, l.tv)
+func (l *cell) replace() {
+	l.startInstance()
 	l.awaitEnd(waitTime)
 }
 
-func (l *life) bumpEpoch() { l.current = l.t.producerWith(l.current.resumeCall(), l.tv) }
+func (l *cell) bumpEpoch() { l.become(l.t.producerWith(l.current.resumeCall(), l.tv)) }
 
 // awaitTimeout waits for the abort without a request for the transactional id, which might cause it.
-func (l *life) awaitTimeout() {
-	l.current = nil
+func (l *cell) awaitTimeout() {
+	l.become(nil)
 	l.awaitEnd(shortTimeout + waitTime)
 }
 
 // awaitEnd waits until consumers see no open transaction. It leaves other errors of OffsetFetch to checkVisible.
-func (l *life) awaitEnd(timeout time.Duration) {
+func (l *cell) awaitEnd(timeout time.Duration) {
 	l.t.untilWithin(timeout, "the transaction ends", func() (string, bool) {
 		if l.records && l.blocksReaders() {
 			return "the last stable offset is below the high watermark", false
 		}
-		for p := range l.pendingOffsets {
-			if code := l.t.fetchOffset(l.group, p, true).code; code == codeUnstableOffsetCommit {
+		if l.consumed != nil {
+			if code := l.t.fetchOffset(l.group, *l.consumed, true).code; code == codeUnstableOffsetCommit {
 				return "OffsetFetch returns " + codeName(code), false
 			}
 		}
 		return "", true
 	})
-	l.open, l.pendingValues, l.pendingOffsets = false, nil, nil
+	l.consumed = nil
 }
 
-func (l *life) blocksReaders() bool { return l.t.lastStable(l.log) != l.t.highWatermark(l.log) }
+func (l *cell) blocksReaders() bool { return l.t.lastStable(l.log) != l.t.highWatermark(l.log) }
 
 // follow sends a late request, and checks that it changes neither the ended transaction nor the next one.
-func (l *life) follow(req lateRequest) {
+func (l *cell) follow(req lateRequest) {
 	responded := req.send == nil || l.checkResponse(req)
 	if unchanged := l.checkVisible("afterwards"); !responded || !unchanged {
 		return // the model no longer describes the broker
@@ -140,7 +176,7 @@ func (l *life) follow(req lateRequest) {
 		if l.current == nil || req.restart {
 			l.replace()
 		}
-		if !l.open {
+		if !l.tx.isOpen() {
 			l.writeNext()
 		}
 		l.commit()
@@ -149,7 +185,7 @@ func (l *life) follow(req lateRequest) {
 }
 
 // checkResponse sends req, and reports whether the broker accepts or rejects it as Kafka does, with whichever error code.
-func (l *life) checkResponse(req lateRequest) bool {
+func (l *cell) checkResponse(req lateRequest) bool {
 	code := l.t.settle("response", isVerificationPending, func() int16 { return req.send(l) })
 	switch {
 	case req.harmless, !req.accepted && code != codeNone:
@@ -163,24 +199,26 @@ func (l *life) checkResponse(req lateRequest) bool {
 }
 
 // checkVisible reports whether the committed records and offsets are those of the model.
-func (l *life) checkVisible(when string) bool {
+func (l *cell) checkVisible(when string) bool {
 	ok := true
 	if l.records {
 		const format = "%v, transaction open: %t"
 		var got string
 		l.t.quietly(func() { got = fmt.Sprintf(format, l.t.committed(l.log), l.blocksReaders()) })
-		ok = l.t.equal("records shown "+when, got, fmt.Sprintf(format, l.values, l.open))
+		var values []string
+		shown, _ := l.logOf(l.log).shown(0, readCommitted)
+		for _, r := range shown {
+			values = append(values, r.value)
+		}
+		ok = l.t.equal("records shown "+when, got, fmt.Sprintf(format, values, l.tx.isOpen()))
 	}
 	if l.group == "" {
 		return ok
 	}
 	var got, want []string
 	for _, p := range []partition{l.log, l.other} {
-		model := committedOffset{offset: l.offsets[p]}
-		if _, pending := l.pendingOffsets[p]; pending {
-			model.code = codeUnstableOffsetCommit
-		}
-		got, want = append(got, l.t.fetchOffset(l.group, p, true).offsetOrError()), append(want, model.offsetOrError())
+		got = append(got, l.t.fetchOffset(l.group, p, true).offsetOrError())
+		want = append(want, l.offset(keyOf(l.group, p), true).offsetOrError())
 	}
 	return l.t.equal("committed offsets "+when, got, want) && ok
 }

@@ -69,6 +69,10 @@ type Result struct {
 	// Oracle names the recordings of Apache Kafka that confirm the rule. If it is empty, the rule is only argued.
 	Oracle []string `json:"oracle,omitempty"`
 	Checks []Check  `json:"checks,omitempty"`
+	// Steps tells a failed sequence in sentences, shortened if possible, and ends with what was expected and what came.
+	Steps []string `json:"steps,omitempty"`
+	// NeedsRestart reports whether Steps has a restart.
+	NeedsRestart bool `json:"needs_restart,omitempty"`
 
 	generation int            // of the target when the case started
 	looks      []RecordedLook // the normalized checks, for a recording
@@ -92,7 +96,7 @@ func (r *Result) add(next Result) {
 
 // isWorseThan compares two runs of a case. A case of a disruption passes only if each of its runs observed one.
 func (r Result) isWorseThan(other Result) bool {
-	disrupted := slices.ContainsFunc(everyDisruption, Case{ID: r.ID}.matches)
+	disrupted := slices.ContainsFunc(everyDisruption, Case{ID: r.ID}.matches) || Case{ID: r.ID}.matches(sequenceArea)
 	switch {
 	case disrupted && r.Verdict == Skip && other.Verdict == Pass:
 		return true
@@ -140,10 +144,12 @@ func (r Report) NotRun() int {
 func (r Report) OK() bool { return r.Count(Fail) == 0 && r.Count(UnexpectedPass) == 0 && r.Gap() == "" }
 
 // Gap returns why the run is incomplete, or "". It is if it ended early, if the broker returned from a crash without any
-// data, if it checked no case, or if it skipped one that Config.Baseline has checked. Other skipped cases are no gap.
+// data, if it checked no case, if it skipped one that Config.Baseline has checked, or if a new seed has left a doubt.
+// Other skipped cases are no gap.
 func (r Report) Gap() string {
 	const shown = 10
-	switch dropped := r.ids(func(one Result) bool { return one.CheckedBefore }); {
+	dropped, doubts := r.ids(func(one Result) bool { return one.CheckedBefore }), r.ids(Result.isDoubt)
+	switch {
 	case r.NotRun() > 0:
 		return fmt.Sprintf("the run ended before all cases had a result (%d not run)", r.NotRun())
 	case slices.ContainsFunc(r.Results, Result.skippedForNoData):
@@ -151,10 +157,19 @@ func (r Report) Gap() string {
 	case len(dropped) > 0:
 		return fmt.Sprintf("this run skipped cases that the earlier report has checked: %s; if that is intended, replace the report",
 			phrase.FirstOf(dropped, shown))
+	case len(doubts) > 0:
+		return fmt.Sprintf("new seeds differ from the model: %s; run them on Apache Kafka, and if it passes, the broker has a bug",
+			phrase.FirstOf(doubts, shown))
 	case !slices.ContainsFunc(r.Results, Result.Checked):
 		return "nothing was checked; select a case that is not skipped"
 	}
 	return ""
+}
+
+// isDoubt reports whether r is a sequence that differs from the model, and that Kafka has not run.
+func (r Result) isDoubt() bool {
+	_, isNew := newSeed(r.ID)
+	return isNew && r.Verdict == Note
 }
 
 // ids returns the ids of the results for which with returns true.
@@ -250,7 +265,7 @@ func (r Result) Rerun(brokers []string) string {
 	if r.Destructive {
 		command += " --destructive"
 	}
-	if (Case{ID: r.ID}).needsCrash() {
+	if r.NeedsRestart || (Case{ID: r.ID}).needsCrash() {
 		command += " --restart COMMAND"
 	}
 	return command

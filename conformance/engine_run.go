@@ -24,9 +24,10 @@ type suite struct {
 	target  *target
 	tries   atomic.Int64 // number of cases started so far
 
-	producerIDs idSet
-	restartErr  error // wraps ErrRestart if a round could not crash the broker
-	storesData  bool  // the broker has returned from a crash with data, so a later loss of all data is a failure
+	producerIDs  idSet
+	failureKinds failureKinds
+	restartErr   error // wraps ErrRestart if a round could not crash the broker
+	storesData   bool  // the broker has returned from a crash with data, so a later loss of all data is a failure
 
 	recording bool // results keep the data that Record needs
 }
@@ -61,6 +62,9 @@ func open(ctx context.Context, config Config) (*suite, error) {
 func (c Config) selected() ([]Case, error) {
 	if err := c.check(); err != nil {
 		return nil, err
+	}
+	if c.Explore > 0 {
+		return nil, nil
 	}
 	cases, err := Select(Cases(), c.Filter)
 	if c.Restart == nil && len(c.Filter) == 0 {
@@ -98,14 +102,46 @@ func Run(ctx context.Context, config Config) (_ Report, err error) {
 	report := s.report()
 	out := &progress{w: config.Progress, status: config.Status, total: len(s.cases) * s.config.Repeat}
 	out.write(report.head())
-	for round := range s.config.Repeat {
-		for i, r := range s.round(ctx, uint64(round), out) {
-			report.Results[i].add(r)
-		}
+	if config.Explore > 0 {
+		report.Results = s.explore(ctx, out)
+	} else {
+		report.Results = s.repeat(ctx, out)
 	}
 	report.Seconds = time.Since(report.Started).Seconds()
 	out.write(report.tail())
 	return report, errors.Join(ctx.Err(), s.restartErr, out.err)
+}
+
+// repeat runs all rounds, and returns the worst result of each case.
+func (s *suite) repeat(ctx context.Context, out *progress) []Result {
+	results := make([]Result, len(s.cases))
+	for round := range s.config.Repeat {
+		for i, r := range s.round(ctx, uint64(round), out) {
+			results[i].add(r)
+		}
+	}
+	return results
+}
+
+// explore runs rounds of new seeds until Config.Explore has passed, or the run cannot go on.
+func (s *suite) explore(ctx context.Context, out *progress) (results []Result) {
+	const lastSeed = 90_000_000 // keeps the ids within idWidth
+	size := 4 * s.config.Parallel
+	if s.config.Restart != nil {
+		size = max(size, recordedSeeds/2) // a restart can take a minute
+	}
+	seed := recordedSeeds + 1 + mathrand.Uint64N(lastSeed)
+	for began := time.Now(); ; {
+		s.cases = nil
+		for ; len(s.cases) < size; seed++ {
+			s.cases = append(s.cases, seedCase(seed))
+		}
+		out.total += size
+		results = append(results, s.repeat(ctx, out)...)
+		if time.Since(began) >= s.config.Explore || ctx.Err() != nil || s.restartErr != nil || s.target.lost() {
+			return results
+		}
+	}
 }
 
 // report returns a Report for this run with a zero Result for each case.
@@ -125,7 +161,7 @@ func (s *suite) round(ctx context.Context, round uint64, out *progress) []Result
 	var together, alone, crashing []int
 	for i, c := range s.cases {
 		switch {
-		case c.needsCrash():
+		case s.sharesCrash(c):
 			crashing = append(crashing, i)
 		case c.Destructive || c.Alone:
 			alone = append(alone, i)

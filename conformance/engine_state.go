@@ -58,14 +58,17 @@ func (s *state) labeled(run func()) {
 }
 
 // transactional returns a new producer whose transactions outlast a restart, if the broker allows such a timeout.
-func (s *state) transactional() *producer {
-	c := initCall{txid: s.t.name("txid"), timeout: lastingTimeout}
-	if s.t.initSettled(c).ErrorCode == codeInvalidTxnTimeout {
+func (s *state) transactional() *producer { return s.t.producerWith(s.t.lastingCall(), s.tv) }
+
+// lastingCall returns the InitProducerId of such a producer, with a new transactional id.
+func (t *T) lastingCall() initCall {
+	c := initCall{txid: t.name("txid"), timeout: lastingTimeout}
+	if t.initSettled(c).ErrorCode == codeInvalidTxnTimeout {
 		c.timeout = transactionTimeout
 	}
 	// If the checks do not run, this aborts the open transaction.
-	s.t.undo = append(s.t.undo, func(w *T) { w.initProducerID(initCall{txid: c.txid}) })
-	return s.t.producerWith(c, s.tv)
+	t.undo = append(t.undo, func(w *T) { w.initProducerID(initCall{txid: c.txid}) })
+	return c
 }
 
 // isRetriable reports whether a producer repeats a request after this error code.
@@ -73,14 +76,20 @@ func isRetriable(code int16) bool {
 	return isVerificationPending(code) || kerr.IsRetriable(kerr.ErrorForCode(code))
 }
 
-// produce sends b until the response is final, and follows the partition's leader as a client does.
-func (s *state) produce(c call, b batch) (result kmsg.ProduceResponseTopicPartition) {
-	s.t.settle("Produce", isRetriable, func() int16 {
-		if result = s.t.produce(s.log, c, b); result.ErrorCode == codeNotLeaderOrFollower {
-			s.t.awaitLeaders(s.log.topic)
+// produceFinally sends b until the response is final, and follows the partition's leader as a client does.
+func (t *T) produceFinally(p partition, c call, b batch) (result kmsg.ProduceResponseTopicPartition) {
+	t.settle("Produce", isRetriable, func() int16 {
+		if result = t.produce(p, c, b); result.ErrorCode == codeNotLeaderOrFollower {
+			t.awaitLeaders(p.topic)
 		}
 		return result.ErrorCode
 	})
+	return result
+}
+
+// produce sends b to the state's partition, until the response is final.
+func (s *state) produce(c call, b batch) kmsg.ProduceResponseTopicPartition {
+	result := s.t.produceFinally(s.log, c, b)
 	if result.ErrorCode == codeNone {
 		s.end = max(s.end, result.BaseOffset+int64(len(b.values)))
 	}

@@ -60,6 +60,8 @@ type T struct {
 
 	producerIDs *idSet        // of the whole run; nil during the cleanup
 	afterCrash  func(crash)   // the second part of a case of a crash
+	crashComes  bool          // the suite will call afterCrash
+	sequence    *sequence     // nil outside of that area
 	patience    time.Duration // replaces waitTime if it is longer
 	readingBack bool          // see readBack
 

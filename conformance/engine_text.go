@@ -94,10 +94,22 @@ func (r Result) differences(brokers []string) string {
 			fmt.Fprintf(&b, "   kafka       %s: %s\n", c.What, c.Kafka)
 		}
 	}
+	b.WriteString(r.StepsText())
 	if r.Trace != "" {
 		fmt.Fprintf(&b, "   trace       %s (%s, %s)\n", r.Trace, WireFile, TimelineFile)
 	}
 	fmt.Fprintf(&b, "   rerun       %s\n", r.Rerun(brokers))
+	return b.String()
+}
+
+// StepsText returns Steps as numbered lines, in the layout of the failed checks.
+func (r Result) StepsText() string {
+	var b strings.Builder
+	label := "steps"
+	for i, sentence := range r.Steps {
+		fmt.Fprintf(&b, "   %-10s %2d. %s\n", label, i+1, sentence)
+		label = ""
+	}
 	return b.String()
 }
 

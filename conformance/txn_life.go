@@ -16,7 +16,7 @@ type ending struct {
 	section string
 	first   int    // the number of its first case in section
 	title   string // follows "after"
-	end     func(*life)
+	end     func(*cell)
 	onlyTV2 bool
 	needs   []Need
 
@@ -28,37 +28,37 @@ type ending struct {
 }
 
 var endings = []ending{
-	{section: "txn/retry", first: 2, title: "a commit", end: (*life).commit, byEndTxn: true, commits: true},
-	{section: "txn/retry", first: 6, title: "an abort", end: (*life).abort, byEndTxn: true},
-	{section: "txn/timeout", first: 2, title: "a timeout", end: (*life).awaitTimeout, timesOut: true},
-	{section: "txn/zombie", first: 4, title: "fencing", end: (*life).replace, replaced: true},
+	{section: "txn/retry", first: 2, title: "a commit", end: (*cell).commit, byEndTxn: true, commits: true},
+	{section: "txn/retry", first: 6, title: "an abort", end: (*cell).abort, byEndTxn: true},
+	{section: "txn/timeout", first: 2, title: "a timeout", end: (*cell).awaitTimeout, timesOut: true},
+	{section: "txn/zombie", first: 4, title: "fencing", end: (*cell).replace, replaced: true},
 	{
 		section: "txn/zombie", first: 8, title: "fencing and the successor's first write", replaced: true, nextOpen: true,
-		end: inOrder((*life).replace, (*life).writeNext),
+		end: inOrder((*cell).replace, (*cell).writeNext),
 	}, {
 		section: "txn/zombie", first: 12, title: "fencing and the successor's commit", replaced: true,
-		end: inOrder((*life).replace, (*life).writeNext, (*life).commit),
+		end: inOrder((*cell).replace, (*cell).writeNext, (*cell).commit),
 	}, {
 		section: "txn/zombie", first: 16, title: "fencing and the successor's abort", replaced: true,
-		end: inOrder((*life).replace, (*life).writeNext, (*life).abort),
+		end: inOrder((*cell).replace, (*cell).writeNext, (*cell).abort),
 	}, {
 		section: "txn/zombie", first: 20, title: "a commit and fencing", commits: true, replaced: true,
-		end: inOrder((*life).commit, (*life).replace),
+		end: inOrder((*cell).commit, (*cell).replace),
 	}, {
 		section: "txn/epoch", first: 6, title: "an abort and an epoch bump", needs: []Need{api(keyInitProducerID, 3)},
-		end: inOrder((*life).abort, (*life).bumpEpoch),
+		end: inOrder((*cell).abort, (*cell).bumpEpoch),
 	}, {
 		// Protocol 1 cannot tell a late request from one of the next transaction; see txn/epoch/4.
 		section: "txn/epoch", first: 10, title: "a commit and the next write", commits: true, nextOpen: true, onlyTV2: true,
-		end: inOrder((*life).commit, (*life).writeNext),
+		end: inOrder((*cell).commit, (*cell).writeNext),
 	}, {
 		section: "txn/epoch", first: 12, title: "an abort and the next write", nextOpen: true, onlyTV2: true,
-		end: inOrder((*life).abort, (*life).writeNext),
+		end: inOrder((*cell).abort, (*cell).writeNext),
 	},
 }
 
-func inOrder(steps ...func(*life)) func(*life) {
-	return func(l *life) {
+func inOrder(steps ...func(*cell)) func(*cell) {
+	return func(l *cell) {
 		for _, step := range steps {
 			step(l)
 		}
@@ -78,7 +78,7 @@ func (r lifeRow) keepsEpoch() bool { return r.tv == 1 && r.byEndTxn }
 // A lateRequest is a request with the producer id and epoch of a transaction that has ended.
 type lateRequest struct {
 	name     string
-	send     func(*life) int16 // returns the error code; nil sends nothing
+	send     func(*cell) int16 // returns the error code; nil sends nothing
 	accepted bool              // by Kafka
 	harmless bool              // Kafka's response depends on its release and transaction.version, so only the effects are judged
 	restart  bool              // a new instance writes the next transaction
@@ -87,8 +87,8 @@ type lateRequest struct {
 
 // lateRequests returns the cells of the row.
 func (r lifeRow) lateRequests(c *cluster) []lateRequest {
-	end := func(commit bool) func(*life) int16 {
-		return func(l *life) int16 { return l.old.endAt(l.old.endVersion(), commit).ErrorCode }
+	end := func(commit bool) func(*cell) int16 {
+		return func(l *cell) int16 { return l.old.endAt(l.old.endVersion(), commit).ErrorCode }
 	}
 	all := []lateRequest{
 		{name: "no late request", both: r.offsets},
@@ -100,7 +100,7 @@ func (r lifeRow) lateRequests(c *cluster) []lateRequest {
 		all = append(all, lateRequest{
 			name: "late InitProducerId", accepted: r.tv == 1 && !r.replaced, restart: !r.replaced,
 			harmless: r.timesOut || r.tv == 2 && !r.replaced,
-			send:     func(l *life) int16 { return l.t.initProducerID(l.old.resumeCall()).ErrorCode },
+			send:     func(l *cell) int16 { return l.t.initProducerID(l.old.resumeCall()).ErrorCode },
 		})
 	}
 	if r.offsets {
@@ -113,16 +113,16 @@ func (r lifeRow) lateRecords() []lateRequest {
 	all := []lateRequest{{
 		// After it, Kafka rejects higher sequences of the same epoch; see txn/sequence/4.
 		name: "late retry of Produce", harmless: r.keepsEpoch(), restart: r.keepsEpoch(),
-		send: func(l *life) int16 { return l.old.send(l.log, 0, 1).ErrorCode },
+		send: func(l *cell) int16 { return l.old.send(l.log, 0, 1).ErrorCode },
 	}, {
 		name: "late Produce with the next sequence",
-		send: func(l *life) int16 { return l.old.send(l.log, 1, 1).ErrorCode },
+		send: func(l *cell) int16 { return l.old.send(l.log, 1, 1).ErrorCode },
 	}, {
 		name: "late Produce to another partition",
-		send: func(l *life) int16 { return l.old.send(l.other, 0, 1).ErrorCode },
+		send: func(l *cell) int16 { return l.old.send(l.other, 0, 1).ErrorCode },
 	}}
 	if r.tv == 1 {
-		add := func(l *life) int16 { return l.old.addPartitions(3, l.log) }
+		add := func(l *cell) int16 { return l.old.addPartitions(3, l.log) }
 		all = append(all, lateRequest{name: "late AddPartitionsToTxn", send: add, accepted: r.keepsEpoch()})
 	}
 	return all
@@ -131,10 +131,10 @@ func (r lifeRow) lateRecords() []lateRequest {
 func (r lifeRow) lateOffsets() []lateRequest {
 	all := []lateRequest{{
 		name: "late TxnOffsetCommit",
-		send: func(l *life) int16 { return l.old.commitOffset(l.old.offsetVersion(), l.group, l.log, 99, nil) },
+		send: func(l *cell) int16 { return l.old.commitOffset(l.old.offsetVersion(), l.group, l.log, 99, nil) },
 	}}
 	if r.tv == 1 {
-		add := func(l *life) int16 { return l.old.addOffsets(4, l.group) }
+		add := func(l *cell) int16 { return l.old.addOffsets(4, l.group) }
 		all = append(all, lateRequest{name: "late AddOffsetsToTxn", send: add, accepted: r.keepsEpoch()})
 	}
 	return all

@@ -107,7 +107,15 @@ func htmlDifference(p *page.Writer, r conformance.Result, addresses []string) {
 	for _, c := range differences(r) {
 		p.Put(`<tr><td>%s</td><td>%s</td><td class="fail">%s</td><td>%s</td></tr>`+"\n", c.What, c.Want, c.Got, c.Kafka)
 	}
-	p.Put("</tbody></table>\n<p>")
+	p.Put("</tbody></table>\n")
+	if len(r.Steps) > 0 {
+		p.Put("<ol>")
+		for _, sentence := range r.Steps {
+			p.Put("<li>%s</li>", sentence)
+		}
+		p.Put("</ol>\n")
+	}
+	p.Put("<p>")
 	if r.Trace != "" {
 		p.Put(`<a href="%s">every request and response</a>, <a href="%s">as lines of JSON</a><br>`, traceURL(r.Trace, conformance.TimelineFile), traceURL(r.Trace, conformance.WireFile))
 	}

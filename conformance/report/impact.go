@@ -61,6 +61,9 @@ var impacts = map[string]impact{
 	"compaction/txn":      {"after compaction, a consumer misses committed records, processes aborted ones, or stops", committed},
 	"compaction/key":      {"after compaction, a table that is restored from the topic has wrong or missing values", transactional},
 	"compaction/header":   {"after compaction, records have no headers, or those of other records", "applications that use headers"},
+	"sequence/seed":       {"records or offsets are lost, repeated or wrongly visible, or a producer fails", everyClient},
+	"sequence/written":    {"after a deletion or in a new group, a consumer skips records, or gets uncommitted ones", committed},
+	"sequence/restart":    {"after a restart, deleted records or offsets return, or an open transaction goes wrong", everyClient},
 	"recovery/epoch":      {"a producer must be restarted after a lost response", transactional},
 	"recovery/abort":      {"a hanging transaction cannot be aborted, or the wrong one is", adminTools},
 	"endurance/epoch":     {"a producer that has used up its epochs cannot continue", transactional},
@@ -227,5 +230,6 @@ var subjects = map[string]string{
 	"endurance":   "producers that run for long",
 	"recovery":    "recovery of producers and hanging transactions",
 	"leader":      "guarantees after a change of leader",
+	"sequence":    "sequences of writes, transactions and deletions",
 	"crash":       "guarantees after a crash",
 }

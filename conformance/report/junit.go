@@ -61,6 +61,7 @@ func junitText(r conformance.Result, brokers []string) string {
 			fmt.Fprintf(&b, "   kafka       %s: %s\n", c.What, c.Kafka)
 		}
 	}
+	b.WriteString(r.StepsText())
 	if r.Trace != "" {
 		fmt.Fprintf(&b, "   trace       %s (%s, %s)\n", r.Trace, conformance.WireFile, conformance.TimelineFile)
 	}

@@ -80,6 +80,12 @@ func markdownDifference(b *strings.Builder, r conformance.Result, d []conformanc
 	for _, c := range d {
 		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", escapeMarkdown(c.What), escapeMarkdown(c.Want), escapeMarkdown(c.Got), escapeMarkdown(c.Kafka))
 	}
+	if len(r.Steps) > 0 {
+		b.WriteString("\n")
+	}
+	for i, sentence := range r.Steps {
+		fmt.Fprintf(b, "%d. %s\n", i+1, escapeMarkdown(sentence))
+	}
 }
 
 var markdownEscapes = strings.NewReplacer("\\", "\\\\", "|", "\\|", "\r", " ", "\n", " ", "<", "&lt;", ">", "&gt;", "&", "&amp;",

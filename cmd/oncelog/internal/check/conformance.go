@@ -82,6 +82,9 @@ its own topics and groups, named oncelog-..., and deletes them.
 With --restart, also check that the guarantees survive a crash. The command must kill
 all brokers with SIGKILL and start them again. With --start, it need only kill them.
 
+With --explore, run random sequences with new seeds instead of the cases. Kafka has not
+run them, so one that differs is only a doubt.
+
 With --registry-url, run the rules for schema registries instead, whose ids begin with
 registry.
 
@@ -93,11 +96,12 @@ The report of --json has this schema: ` + manual.URL + `conformance-report.schem
 Exit codes: 0: no case failed, and at least one was checked. 1: the broker died or outlived
 --start, or a case failed, or passed although it was listed as failing. 2: the command line is wrong. 3: no
 broker responded. 4: a case did not run, as after a failed --restart; the broker returned from
-the crash without any data; all cases were skipped; or one was, and you passed --strict-skip
-or a report that has checked it. 130: you interrupted the run.`,
+the crash without any data; a new seed has left a doubt; all cases were skipped; or one was, and
+you passed --strict-skip or a report that has checked it. 130: you interrupted the run.`,
 		Example: `  oncelog conformance run -b localhost:9092 idempotence txn/fencing
   oncelog conformance run --destructive --start 'my-broker --port 9092'
   oncelog conformance run crash --restart 'docker restart -s KILL broker'
+  oncelog conformance run --explore 10m
   oncelog conformance run --shard 2/4 --expect known-failures.txt --strict
   oncelog conformance run --json r.json --junit r.xml --html r.html --md r.md`,
 		RunE: func(cmd *cobra.Command, ids []string) error {
@@ -116,6 +120,7 @@ or a report that has checked it. 130: you interrupted the run.`,
 	flags.StringVar(&f.Start, "start", "",
 		"shell command that starts the broker if none responds, and again if it dies; it is stopped at the end")
 	restartFlag(cmd, &f.Config)
+	flags.DurationVar(&f.Explore, "explore", 0, "instead of the cases, start random sequences with new seeds for this long")
 	flags.BoolVar(&f.Strict, "strict", false, "fail if a SHOULD case differs")
 	flags.BoolVar(&f.strictSkip, "strict-skip", false, "exit with code 4 if a case is skipped")
 	flags.StringVar(&f.expect, "expect", "",
@@ -134,6 +139,8 @@ or a report that has checked it. 130: you interrupted the run.`,
 	flags.StringVar(&f.Traces, "traces", filepath.Join(".oncelog", "runs"),
 		"directory for the requests and responses of each case that differs; empty: none")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show which cases would run, and why others would not")
+	cmd.MarkFlagsMutuallyExclusive("explore", "dry-run")
+	cmd.MarkFlagsMutuallyExclusive("explore", "registry-url")
 	return cmd
 }
 

@@ -1,0 +1,170 @@
+package conformance
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// A model holds what consumers must see, by what the broker has acknowledged. It sends no request. The offsets of its
+// records come from the broker's responses, because brokers differ in their markers. It has no members of groups.
+type model struct {
+	logs    map[partition]*modelLog
+	offsets map[offsetKey]int64 // committed; noOffset if there is none. The offsets of a case rise with each request.
+	open    []*transaction
+}
+
+const noOffset = -1
+
+func newModel() *model {
+	return &model{logs: map[partition]*modelLog{}, offsets: map[offsetKey]int64{}}
+}
+
+// An offsetKey has the name of a topic, so that it also applies to a new topic with that name.
+type offsetKey struct {
+	group, topic string
+	index        int32
+}
+
+func keyOf(group string, p partition) offsetKey { return offsetKey{group, p.topic.name, p.index} }
+
+// A transaction is one transaction of a model.
+type transaction struct {
+	ended, committed bool
+	partitions       []partition
+	offsets          map[offsetKey]int64
+	safeUntil        time.Time // after it, the broker may have aborted the transaction: by its timeout, or in a restart
+}
+
+func (tx *transaction) isOpen() bool       { return tx != nil && !tx.ended }
+func (tx *transaction) mayBeAborted() bool { return tx.isOpen() && time.Now().After(tx.safeUntil) }
+
+// A modelLog is one partition of a model.
+type modelLog struct {
+	records []modelRecord // with those that were deleted
+	start   int64
+	// Kafka can forget the producers of deleted records in a restart. So it need not know the batches below
+	// forgottenBelow, and their transactions need not block consumers below unblockedBelow.
+	forgottenBelow, unblockedBelow int64
+	startIsSaved                   bool // SIGKILL cannot move start back
+}
+
+type modelRecord struct {
+	value  string
+	offset int64
+	tx     *transaction // nil outside of transactions
+}
+
+func (r modelRecord) String() string { return fmt.Sprint(r.value, "@", r.offset) }
+
+func (m *model) logOf(p partition) *modelLog {
+	if m.logs[p] == nil {
+		m.logs[p] = new(modelLog)
+	}
+	return m.logs[p]
+}
+
+func (l *modelLog) append(baseOffset int64, values []string, tx *transaction) {
+	for i, value := range values {
+		l.records = append(l.records, modelRecord{value, baseOffset + int64(i), tx})
+	}
+}
+
+// end returns the offset after the last record. Markers can follow it.
+func (l *modelLog) end() int64 {
+	if len(l.records) == 0 {
+		return 0
+	}
+	return l.records[len(l.records)-1].offset + 1
+}
+
+// firstOpen returns the offset of the first record of an open transaction at or after from, and reports whether there is one.
+func (l *modelLog) firstOpen(from int64) (offset int64, found bool) {
+	for _, r := range l.records {
+		if r.offset >= from && r.tx.isOpen() {
+			return r.offset, true
+		}
+	}
+	return 0, false
+}
+
+// shown returns the records that a consumer must get from an offset on, and those that it may get, which begin with the former.
+func (l *modelLog) shown(from int64, isolation int8) (must, may []modelRecord) {
+	stable, mayBlock := l.firstOpen(0)
+	limit, mustBlock := l.firstOpen(l.unblockedBelow)
+	for _, r := range l.records {
+		isHidden := r.tx != nil && !r.tx.committed || mustBlock && r.offset >= limit
+		if r.offset < from || isolation == readCommitted && isHidden {
+			continue
+		}
+		if may = append(may, r); isolation == readUncommitted || !mayBlock || r.offset < stable {
+			must = append(must, r)
+		}
+	}
+	return must, may
+}
+
+// restart notes what Kafka may forget in a restart. It keeps the open transaction of a deleted record only in a segment
+// that it still reads: the first one, if that has a record left.
+func (l *modelLog) restart(hasOneSegment bool) {
+	l.forgottenBelow = l.start
+	if !hasOneSegment || l.start >= l.end() {
+		l.unblockedBelow = l.start
+	}
+}
+
+// begin returns a new transaction with a timeout.
+func (m *model) begin(timeout time.Duration) *transaction {
+	tx := &transaction{offsets: map[offsetKey]int64{}, safeUntil: time.Now().Add(timeout)}
+	m.open = append(m.open, tx)
+	return tx
+}
+
+// finish ends tx. Of two offsets, the one that was sent later stays, whichever transaction ends later.
+func (m *model) finish(tx *transaction, commit bool) {
+	tx.ended, tx.committed = true, commit
+	m.open = slices.DeleteFunc(m.open, func(other *transaction) bool { return other == tx })
+	for key, offset := range tx.offsets {
+		if commit {
+			m.offsets[key] = max(m.offsets[key], offset)
+		}
+	}
+}
+
+// offset returns what OffsetFetch must return for key. stable is its RequireStable.
+func (m *model) offset(key offsetKey, stable bool) committedOffset {
+	if stable && m.isPending(func(other offsetKey) bool { return other == key }) {
+		return committedOffset{code: codeUnstableOffsetCommit}
+	}
+	return committedOffset{offset: m.offsets[key]}
+}
+
+// isPending reports whether an open transaction has an offset that matches.
+func (m *model) isPending(matches func(offsetKey) bool) bool {
+	return slices.ContainsFunc(m.open, func(tx *transaction) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(tx.offsets)), matches)
+	})
+}
+
+// isCommitted reports whether a committed offset matches.
+func (m *model) isCommitted(matches func(offsetKey) bool) bool {
+	for key, offset := range m.offsets {
+		if matches(key) && offset != noOffset {
+			return true
+		}
+	}
+	return false
+}
+
+// deleteOffsets removes the offsets that match, also from open transactions.
+func (m *model) deleteOffsets(matches func(offsetKey) bool) {
+	for key := range m.offsets {
+		if matches(key) {
+			m.offsets[key] = noOffset
+		}
+	}
+	for _, tx := range m.open {
+		maps.DeleteFunc(tx.offsets, func(key offsetKey, _ int64) bool { return matches(key) })
+	}
+}
