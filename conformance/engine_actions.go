@@ -217,7 +217,8 @@ func (s *sequence) bumpTxn(st step) {
 	s.say("Send InitProducerId with the producer id and the epoch of %s.", w.name)
 	c := w.current.resumeCall()
 	c.timeout = w.call.timeout
-	if resp := s.t.initSettled(c); s.accepted(w, "InitProducerId with its own epoch", resp.ErrorCode, false) {
+	mayFence := s.isKafka3() && w.tx.isOpen() // by the abort that the request itself has caused
+	if resp := s.t.initSettled(c); s.accepted(w, "InitProducerId with its own epoch", resp.ErrorCode, mayFence) {
 		w.become(&producer{t: s.t, txid: c.txid, id: resp.ProducerID, epoch: resp.ProducerEpoch, tv: w.tv, next: map[partition]int32{}})
 	}
 }
@@ -264,6 +265,9 @@ func (s *sequence) lateEnd(w *writer, st step) {
 
 func (s *sequence) lateOffset(w *writer, st step) {
 	p, key, offset := s.nextOffset(st)
+	if s.isKafka3() && s.offset(key, true).code != codeNone { // it rejects the request, but also drops the pending offset
+		return
+	}
 	s.say("Send the offset %d of %s with the previous epoch of %s.", offset, s.describe(key), w.name)
 	s.rejected("TxnOffsetCommit with an old epoch", s.sendOffset(w.previous, key.group, p, offset))
 }
@@ -308,15 +312,28 @@ func (s *sequence) offsetInTxn(st step) {
 func (s *sequence) deleteOffset(st step) {
 	p := s.partition(st)
 	key := keyOf(s.group(st), p)
-	s.say("Delete the offset of %s.", s.describe(key))
-	code := s.t.settle("OffsetDelete", isRetriable, func() int16 { return s.t.deleteOffset(key.group, p) })
-	s.offsetsDeleted("OffsetDelete", code, func(other offsetKey) bool { return other == key })
+	if matches := func(other offsetKey) bool { return other == key }; s.canDelete(matches) {
+		s.say("Delete the offset of %s.", s.describe(key))
+		code := s.t.settle("OffsetDelete", isRetriable, func() int16 { return s.t.deleteOffset(key.group, p) })
+		s.offsetsDeleted("OffsetDelete", code, matches)
+	}
 }
 
 func (s *sequence) deleteGroup(st step) {
 	group := s.group(st)
-	s.say("Delete the group %s.", s.short(group))
-	s.offsetsDeleted("DeleteGroups", s.t.deleteGroup(group), func(key offsetKey) bool { return key.group == group })
+	if matches := func(key offsetKey) bool { return key.group == group }; s.canDelete(matches) {
+		s.say("Delete the group %s.", s.short(group))
+		s.offsetsDeleted("DeleteGroups", s.t.deleteGroup(group), matches)
+	}
+}
+
+// canDelete reports whether a step may delete the offsets that match. In Kafka 3, a restart brings pending ones back.
+func (s *sequence) canDelete(matches func(offsetKey) bool) bool {
+	if !s.isKafka3() || !s.t.crashComes || s.restarted {
+		return true
+	}
+	s.awaitMarkers()
+	return !s.isPending(matches)
 }
 
 // offsetsDeleted applies the response to a deletion. The broker may reject it if none of its offsets is committed.
@@ -330,7 +347,7 @@ func (s *sequence) offsetsDeleted(request string, code int16, matches func(offse
 
 func (s *sequence) deleteTopic(st step) {
 	tp := s.topics[st.topic]
-	if tp == nil || s.deleted[st.topic] {
+	if tp == nil || s.deleted[st.topic] || !s.canDelete(ofTopic(tp)) {
 		return
 	}
 	s.say("Delete the topic %s.", s.short(tp.name))

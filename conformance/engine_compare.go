@@ -27,10 +27,11 @@ func (s *sequence) check() {
 		s.say(sentence)
 	}
 	var m *mismatch
-	began := time.Now()
-	s.t.untilWithin(2*s.patience, comparedCheck, func() (string, bool) {
+	deadline, _ := s.t.ctx.Deadline() // every case has one; it must not hide the mismatch
+	began, patience := time.Now(), min(s.patience, time.Until(deadline)*3/4)
+	s.t.untilWithin(2*patience, comparedCheck, func() (string, bool) {
 		m = s.compare()
-		return "", m == nil || !m.mayPass || time.Since(began) > s.patience
+		return "", m == nil || !m.mayPass || time.Since(began) > patience
 	})
 	if m == nil {
 		return

@@ -215,6 +215,9 @@ func (s *sequence) newestProtocol() int {
 	return 2
 }
 
+// isKafka3 reports whether the broker is older than Kafka 4.0, so that it may share the faults of that Kafka.
+func (s *sequence) isKafka3() bool { return s.t.cluster.missing([]Need{kafka4()}) != "" }
+
 // start starts a new instance of w.
 func (s *sequence) start(w *writer) {
 	if w.tv == 0 {

@@ -49,7 +49,7 @@ func randomSteps(seed uint64) (steps []step) {
 func seedCase(seed uint64) Case {
 	c := Case{
 		ID:          fmt.Sprint(seedSection, seed),
-		Title:       fmt.Sprintf("in random sequence %d, consumers get exactly the acknowledged records and offsets", seed),
+		Title:       fmt.Sprintf("random sequence %d leaves the right records and offsets", seed),
 		Requirement: "KIP-98, KIP-107, KIP-360, KIP-447, KIP-496, KIP-890",
 		Level:       Must,
 		Needs:       sequenceNeeds,
