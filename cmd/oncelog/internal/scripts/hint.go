@@ -50,6 +50,11 @@ func replacement(tool string, args []string) string {
 	if tool == "zookeeper-shell" {
 		return "oncelog needs no ZooKeeper. To check a broker, use this line instead:\n\n  kafka-topics --bootstrap-server HOST:PORT --list"
 	}
+	return ownCommand(tool, args) + "\n\nOr run the call in a container with Kafka's image."
+}
+
+// ownCommand returns the advice that names oncelog's command for a call of one of Kafka's tools.
+func ownCommand(tool string, args []string) string {
 	command, ok := map[string]string{
 		"kafka-console-producer": "produce", "kafka-console-consumer": "consume",
 		"kafka-configs": "topic config", "kafka-acls": "acl", "kafka-consumer-groups": "group",

@@ -219,6 +219,7 @@ func TestAnUnsupportedCallChangesNothing(t *testing.T) {
 		"kafka-cluster cluster-id --bootstrap-controller %s":                           "does not support --bootstrap-controller",
 		"kafka-configs --bootstrap-server %s --describe":                               "oncelog topic config --help",
 		"kafka-console-consumer --bootstrap-server=%s --topic t":                       "oncelog consume t -b " + address,
+		"kafka-acls --bootstrap-server %s --list":                                      "Or run the call in a container with Kafka's image.",
 		"zookeeper-shell %s ls /brokers/ids":                                           "needs no ZooKeeper",
 		"cub zk-ready %s 5":                                                            "needs no ZooKeeper",
 		"cub kafka-ready -z %s 1 5":                                                    "with -b",
