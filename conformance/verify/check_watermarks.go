@@ -10,9 +10,8 @@ import "slices"
 // As in Kafka, a deposed leader that does not know it yet may report stale values. So a response with a leader epoch is
 // compared only with responses of the same or an older epoch.
 //
-// After a crash, Kafka's Fetch can return lower values than before; only ListOffsets hides them
-// (KIP-207). So a response to Fetch is compared only with those since the clients went on after
-// the last crash.
+// After a crash, Kafka's Fetch can return lower values than before; only ListOffsets hides them, on brokers with its
+// version 5 (KIP-207). So any other response is compared only with those since the clients went on after the last crash.
 func watermarks(x *index) {
 	high, stable := newWatermarkOrder(), newWatermarkOrder()
 	recovering := false
@@ -46,7 +45,7 @@ func (x *index) compareWatermark(i int, name, kind string, got int64, earlier wa
 	}
 	highest := earlier.all.before(e)
 	lowest := highest
-	if e.isFromFetch() {
+	if e.isFromFetch() || e.Request == oldListOffsets {
 		lowest = earlier.sinceCrash.before(e)
 	}
 	if lowest >= 0 {

@@ -38,6 +38,7 @@ func (l *Load) Finish(ctx context.Context) error {
 	}
 	l.copies.Wait()
 	within := l.options.TransactionTimeout + l.options.Settle
+	allEnded := time.Now().Add(within)
 	l.recorder.Add(Event{Kind: Left, Topic: l.names.transactions, Within: within})
 	l.eventually(ctx, within+waitTime, func(ctx context.Context) bool { return l.lookAtEnds(ctx, client, "end", l.names.transactions) })
 	input, err := l.readTo(ctx, kgo.ReadCommitted(), l.names.transactions)
@@ -46,9 +47,12 @@ func (l *Load) Finish(ctx context.Context) error {
 		l.await(ctx, func(t Tally) int { return t.Transformed }, records(input))
 	}
 	errs = append(errs, l.pipes.stop())
-	l.copies.Wait() // late copies of the pipelines' requests
+	l.copies.Wait()  // late copies of the pipelines' requests
+	if l.does(ETL) { // its clients were the last ones with transactions
+		allEnded = time.Now().Add(within)
+	}
 	l.eventually(ctx, within+waitTime, func(ctx context.Context) bool {
-		return l.lookAtEnds(ctx, client, "end", l.names.topics...) && !l.expectsMarkers(ctx, client)
+		return l.lookAtEnds(ctx, client, "end", l.names.topics...) && !l.expectsMarkers(ctx, client, allEnded)
 	})
 	l.eventually(ctx, waitTime, func(ctx context.Context) bool { return l.lookAtGroups(ctx, client, "end") })
 	log, err := l.readTo(ctx, kgo.ReadUncommitted(), l.names.topics...)
@@ -80,11 +84,14 @@ func (l *Load) Finish(ctx context.Context) error {
 // expectsMarkers reports whether a coordinator lists an unfinished transaction of the load. One without records, such as
 // a late AddPartitionsToTxn opens, does not hold back the last stable offset. If its marker were written after the final
 // log is read, the history would show it as vanished.
-func (l *Load) expectsMarkers(ctx context.Context, client *kgo.Client) bool {
+//
+// Not every broker supports or permits ListTransactions. Markers are then expected until allEnded, when the last
+// transaction must have timed out.
+func (l *Load) expectsMarkers(ctx context.Context, client *kgo.Client, allEnded time.Time) bool {
 	unfinished := []string{"Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"}
 	listed, err := kadm.NewClient(client).ListTransactions(ctx, nil, unfinished)
 	if err != nil {
-		return false // not every broker supports or permits the request, and not waiting hides no anomaly
+		return l.hasTransactions() && time.Now().Before(allEnded)
 	}
 	return slices.ContainsFunc(listed.TransactionalIDs(), func(id string) bool { return strings.HasPrefix(id, l.options.Name+"-") })
 }

@@ -102,6 +102,9 @@ const (
 	fetchRequest    = "Fetch"
 )
 
+// oldListOffsets is the Request of a Watermark event from a broker that lacks ListOffsets v5, and so KIP-207.
+const oldListOffsets = "ListOffsets before v5"
+
 // The acknowledgement types, by Kafka's names.
 const (
 	accept  = "accept"  // the record is processed

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/internal/checkers"
 )
@@ -53,6 +55,18 @@ type Options struct {
 	// LateTV1 sends late copies of transactional requests although TV1 is set. No broker can recognize them with that
 	// protocol, so the anomalies that follow need not be the broker's fault.
 	LateTV1 bool
+	// Offered has the request versions of the brokers; nil means the newest. The load adapts to older versions of
+	// CreateTopics and ListOffsets. The caller must leave out the workloads that need more than is offered.
+	Offered *kversion.Versions
+}
+
+// offers reports whether the brokers support the given version of an API, or a newer one.
+func (o *Options) offers(key kmsg.Key, version int16) bool {
+	if o.Offered == nil {
+		return true
+	}
+	newest, ok := o.Offered.LookupMaxKeyVersion(key.Int16())
+	return ok && newest >= version
 }
 
 // copiesTransactions reports whether transactional clients get late copies of their requests.
@@ -181,7 +195,12 @@ func (l *Load) createTopics(ctx context.Context, configs map[string]*string, top
 		return err
 	}
 	defer client.Close()
-	created, err := kadm.NewClient(client).CreateTopics(ctx, partitionsOfTopic, -1, configs, topics...)
+	admin := kadm.NewClient(client)
+	replicas, err := l.replicationFactor(ctx, admin)
+	if err != nil {
+		return err
+	}
+	created, err := admin.CreateTopics(ctx, partitionsOfTopic, replicas, configs, topics...)
 	if err != nil {
 		return fmt.Errorf("create the topics of the load: %w", err)
 	}
@@ -191,6 +210,19 @@ func (l *Load) createTopics(ctx context.Context, configs map[string]*string, top
 		}
 	}
 	return nil
+}
+
+// replicationFactor returns -1, which selects the brokers' default. CreateTopics has no such value before v4 (KIP-464), so
+// it then returns the number of brokers, at most 3.
+func (l *Load) replicationFactor(ctx context.Context, admin *kadm.Client) (int16, error) {
+	if l.options.offers(kmsg.CreateTopics, 4) {
+		return -1, nil
+	}
+	brokers, err := admin.ListBrokers(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("list the brokers: %w", err)
+	}
+	return int16(min(len(brokers), 3)), nil
 }
 
 // dialTimeout is how long a client keeps dialing a broker that is down.

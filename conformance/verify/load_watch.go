@@ -53,6 +53,9 @@ func (l *Load) lookAtEnds(ctx context.Context, client *kgo.Client, process strin
 		}
 		for _, e := range watermarkEvents(h, s) {
 			e.Process, e.Since = process, asked
+			if !l.options.offers(kmsg.ListOffsets, 5) {
+				e.Request = oldListOffsets
+			}
 			l.recorder.Add(e)
 		}
 		known++

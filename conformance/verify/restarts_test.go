@@ -181,6 +181,8 @@ func TestWatermarksAfterACrash(t *testing.T) {
 		"a reader without the request":    {[]History{unnamed("reader-all", 108), begins, unnamed("reader-all", 70), ends}, false},
 		"the other reader":                {[]History{unnamed("reader-committed", 108), oneRestart, unnamed("reader-committed", 70)}, false},
 		"ListOffsets":                     {[]History{mark("w", "", 1, 108), oneRestart, mark("w", "", 5, 70)}, true},
+		"an old ListOffsets":              {[]History{mark("w", oldListOffsets, 1, 108), oneRestart, mark("w", oldListOffsets, 5, 70)}, false},
+		"an old ListOffsets, no restart":  {[]History{mark("w", oldListOffsets, 1, 108), mark("w", oldListOffsets, 2, 70)}, true},
 		"ListOffsets after Fetch":         {[]History{fetched(108), oneRestart, fetched(70), mark("w", "", 6, 70)}, true},
 		"one process sends both requests": {[]History{unnamed("c", 108), oneRestart, fetched(70), unnamed("c", 70)}, true},
 		"another process without request": {[]History{unnamed("c", 108), oneRestart, unnamed("c", 70)}, true},

@@ -21,7 +21,7 @@ const (
 	Share   = "share"   // ten workers of a share group, of which some are slow and some records always fail
 )
 
-// Workloads returns the names of the workloads that run on any broker: all but Upgrade and Share.
+// Workloads returns the names of the workloads that run by default: all but Upgrade and Share.
 func Workloads() []string { return []string{Append, Bank, ETL, Idem, Fence, Abort, Churn} }
 
 // CheckWorkloads returns an error for the first name that is not a workload.

@@ -119,6 +119,20 @@ func TestMarkersOfEmptyTransactionsDoNotVanish(t *testing.T) {
 	})
 }
 
+// Without ListTransactions, the load cannot see that such a transaction is still open, and must wait for its timeout.
+func TestEmptyTransactionsAreAwaitedWithoutListTransactions(t *testing.T) {
+	t.Parallel()
+	s, options := startForLoad(t, 1, verify.Bank)
+	options.Settle = 5 * time.Second
+	s.Fault(t, "error api=ListTransactions code=UNSUPPORTED_VERSION times=all")
+	s.Fault(t, "delay api=Fetch at=response for=200ms times=all")
+	runSoundLoad(t, options, func() {
+		for i := range 40 {
+			openEmptyTransaction(t, s, fmt.Sprint("verify-empty-", i), time.Duration(i+1)*100*time.Millisecond)
+		}
+	})
+}
+
 // openEmptyTransaction adds a partition of the load to a new transaction, as a late AddPartitionsToTxn does.
 func openEmptyTransaction(t *testing.T, s *brokertest.Server, id string, timeout time.Duration) {
 	t.Helper()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance"
@@ -39,9 +40,11 @@ type runFlags struct {
 	maxEvents int  // the run ends early when its history has so many
 	verify.Mishaps
 
-	start   string
-	restart func(context.Context) error // nil without --restart
-	target  *conformance.Restarter      // nil without --start and --restart
+	offered     *kversion.Versions // by the brokers
+	settleGiven bool               // --settle is on the command line
+	start       string
+	restart     func(context.Context) error // nil without --restart
+	target      *conformance.Restarter      // nil without --start and --restart
 }
 
 func verifyRun(a *cli.App) *cobra.Command {
@@ -79,7 +82,7 @@ two keep the history.`,
   oncelog verify run --workload bank,fence --late 0.3 --history h.jsonl
   oncelog verify check h.jsonl --view offsets.html`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			f.lateGiven = cmd.Flags().Changed("late")
+			f.lateGiven, f.settleGiven = cmd.Flags().Changed("late"), cmd.Flags().Changed("settle")
 			return unlessBroken(cmd.Context(), verifyBroker(cmd.Context(), a, &f))
 		},
 	}
@@ -95,7 +98,8 @@ two keep the history.`,
 	flags.Float64Var(&f.Lost, "lost", 0.005, "share of these requests whose response is lost")
 	flags.Float64Var(&f.Cut, "cut", 0.005, "share of these requests that are cut off in the middle")
 	flags.DurationVar(&f.settle, "settle", ChaosSettle,
-		"how long after its timeout an abandoned transaction may stay open; Apache Kafka looks every 10 s")
+		"how long after its timeout an abandoned transaction may stay open; Apache Kafka looks every 10 s, "+
+			"but before 2.5 every minute, so a broker that old gets "+oldSettle.String())
 	flags.StringSliceVar(&f.tolerate, "tolerate", []string{"lso-above-hw"}, "list these anomalies, but do not fail")
 	flags.StringVar(&f.history, "history", "", "write the history to this file while the run lasts, one JSON object a line")
 	flags.StringVar(&f.view, "view", "", "also draw one committed offset, as an HTML page in this file")
@@ -175,9 +179,10 @@ func verifyBroker(ctx context.Context, a *cli.App, f *runFlags) (err error) {
 		return a.OrPage(ctx, err)
 	}
 	a.BrokerResponded()
-	if err := f.checkSupport(ctx, logf); err != nil {
+	if err := f.checkSupport(ctx, level, logf); err != nil {
 		return err
 	}
+	f.adaptSettle(logf)
 	if err := f.checkUnused(ctx); err != nil {
 		return err
 	}
@@ -265,6 +270,7 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, level int
 	load, err := verify.Start(ctx, recorder, verify.Options{
 		Brokers: f.brokers, TransactionTimeout: 2 * time.Second, Settle: f.settle, Seed: f.seed, TV1: level < 2, LateTV1: f.lateGiven,
 		Name: f.name(), Workloads: f.workloads, Mishaps: f.Mishaps, Dial: (&net.Dialer{Timeout: dialTime}).DialContext,
+		Offered: f.offered,
 	})
 	if err != nil {
 		return 0, err

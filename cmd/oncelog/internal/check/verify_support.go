@@ -5,42 +5,74 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/internal/checkers"
 )
 
-// neededBy lists the APIs of transactions and groups that a broker may lack, with the workloads that need each.
-var neededBy = []struct {
+// A need is the oldest version of an API with which some workloads can be judged. A client silently drops the fields
+// that an older version lacks, and a check that relies on them would then fail a sound broker.
+type need struct {
 	key       kmsg.Key
+	version   int16
 	workloads []string
-}{
-	{kmsg.EndTxn, []string{verify.Append, verify.Bank, verify.ETL, verify.Fence, verify.Abort, verify.Share}},
-	{kmsg.TxnOffsetCommit, []string{verify.Append, verify.ETL, verify.Share}},
-	{kmsg.JoinGroup, []string{verify.ETL, verify.Churn, verify.Upgrade}},
 }
 
-// checkSupport returns a cli.ExitIncomplete error if the brokers lack an API that the workloads need. If they only lack
-// one that deletes what the run creates, it sets f.keep.
-func (f *runFlags) checkSupport(ctx context.Context, logf func(string, ...any)) error {
+var (
+	everyWorkload    = append(verify.Workloads(), verify.Upgrade, verify.Share)
+	withTransactions = []string{verify.Append, verify.Bank, verify.ETL, verify.Fence, verify.Abort, verify.Share}
+	withTxnOffsets   = []string{verify.Append, verify.ETL, verify.Share}
+)
+
+// needs lists what the workloads need of every broker.
+var needs = []need{
+	{kmsg.CreateTopics, 0, everyWorkload},
+	{kmsg.Produce, 3, everyWorkload},     // producer ids
+	{kmsg.ListOffsets, 1, everyWorkload}, // one offset for each partition
+	{kmsg.EndTxn, 0, withTransactions},
+	{kmsg.Fetch, 4, withTransactions},       // isolation_level
+	{kmsg.ListOffsets, 2, withTransactions}, // isolation_level
+	{kmsg.TxnOffsetCommit, 0, withTxnOffsets},
+	{kmsg.TxnOffsetCommit, 3, []string{verify.ETL}}, // generation_id, which fences a former member (KIP-447)
+	{kmsg.JoinGroup, 0, []string{verify.ETL, verify.Churn, verify.Upgrade}},
+	{kmsg.OffsetCommit, 1, []string{verify.Churn, verify.Upgrade}}, // generation_id
+	{kmsg.OffsetFetch, 1, []string{verify.Churn, verify.Upgrade}},  // v0 reads from ZooKeeper
+	{kmsg.OffsetFetch, 7, withTxnOffsets},                          // require_stable (KIP-447)
+	{kmsg.ConsumerGroupHeartbeat, 1, []string{verify.Upgrade}},     // otherwise franz-go keeps the classic protocol
+	{kmsg.ShareFetch, 1, []string{verify.Share}},
+}
+
+// needsOfTV2 lists what the workloads also need if transaction.version is 2, because franz-go then uses KIP-890 whatever
+// the versions are. A proxy can pass on that feature without them.
+var needsOfTV2 = []need{
+	{kmsg.Produce, 12, withTransactions},
+	{kmsg.EndTxn, 5, withTransactions},
+	{kmsg.TxnOffsetCommit, 5, withTxnOffsets},
+}
+
+// checkSupport sets f.offered, and returns a cli.ExitIncomplete error if the brokers lack an API or a version that the
+// workloads need. If they only lack an API that deletes what the run creates, it sets f.keep. level is the brokers'
+// transaction.version.
+func (f *runFlags) checkSupport(ctx context.Context, level int16, logf func(string, ...any)) error {
 	resp, err := apiVersions(ctx, f.brokers)
 	if err != nil {
 		return err
 	}
-	offers := func(key kmsg.Key) bool {
-		return slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() })
-	}
+	f.offered = kversion.FromApiVersionsResponse(resp)
+	offers := func(key kmsg.Key) bool { return f.offered.HasKey(key.Int16()) }
 	if !offers(kmsg.InitProducerID) { // franz-go would silently write without idempotence, and each retry would be a duplicate
 		return cli.Failed(cli.ExitIncomplete, "not judged: the broker does not offer InitProducerId, so it does not promise "+
 			"to store a repeated request only once; every workload needs idempotent producers")
 	}
-	if err := checkWorkloadSupport(f.workloads, offers); err != nil {
+	if err := checkWorkloadSupport(f.workloads, f.offered, level); err != nil {
 		return err
 	}
 	switch {
@@ -53,6 +85,19 @@ func (f *runFlags) checkSupport(ctx context.Context, logf func(string, ...any)) 
 		logf("the broker does not offer DeleteGroups, so the topics and groups of the run are kept")
 	}
 	return nil
+}
+
+// oldSettle is the default of --settle for a broker with the versions of Kafka before 2.5, which looks for timed-out
+// transactions only once a minute.
+const oldSettle = 65 * time.Second
+
+// adaptSettle sets f.settle to oldSettle for such a broker, unless --settle was given. Kafka 2.5 added InitProducerId v3.
+func (f *runFlags) adaptSettle(logf func(string, ...any)) {
+	kafka25 := need{kmsg.InitProducerID, 3, withTransactions}
+	if !f.settleGiven && kafka25.lackingIn(f.offered) != "" && slices.ContainsFunc(f.workloads, kafka25.isOf) {
+		f.settle = oldSettle
+		logf("the broker has the versions of Kafka before 2.5, so a transaction may stay open %v after its timeout (--settle)", f.settle)
+	}
 }
 
 // checkUnused returns an error if another run with the same seed has left its topics. This run would
@@ -79,25 +124,47 @@ func usesGroup(workload string) bool {
 	return !slices.Contains([]string{verify.Idem, verify.Bank, verify.Fence, verify.Abort}, workload)
 }
 
-// checkWorkloadSupport returns an error if a chosen workload needs an API that is not offered. The error names these
-// APIs, and the workloads that can run without them.
-func checkWorkloadSupport(chosen []string, offers func(kmsg.Key) bool) error {
-	var missing, impossible []string
-	isImpossible := func(workload string) bool { return slices.Contains(impossible, workload) }
-	for _, need := range neededBy {
-		if offers(need.key) {
+// checkWorkloadSupport returns an error if a chosen workload needs an API or a version that is not offered. The error
+// names them, and the workloads that can run without them.
+func checkWorkloadSupport(chosen []string, offered *kversion.Versions, level int16) error {
+	all := needs
+	if level >= 2 {
+		all = slices.Concat(needs, needsOfTV2)
+	}
+	possible := verify.Workloads()
+	var missing []string
+	for _, n := range all {
+		lacking := n.lackingIn(offered)
+		if lacking == "" {
 			continue
 		}
-		impossible = append(impossible, need.workloads...)
-		if slices.ContainsFunc(chosen, func(workload string) bool { return slices.Contains(need.workloads, workload) }) {
-			missing = append(missing, need.key.Name())
+		possible = slices.DeleteFunc(possible, n.isOf)
+		if slices.ContainsFunc(chosen, n.isOf) && !slices.Contains(missing, lacking) {
+			missing = append(missing, lacking)
 		}
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	return cli.Failed(cli.ExitIncomplete, "not judged: the workloads need %s, which the broker does not offer; try --workload %s",
-		strings.Join(missing, " and "), strings.Join(slices.DeleteFunc(verify.Workloads(), isImpossible), ","))
+	advice := "no workload can run"
+	if len(possible) > 0 {
+		advice = "try --workload " + strings.Join(possible, ",")
+	}
+	list := strings.Replace(strings.Join(missing, " and "), " and ", ", ", max(0, len(missing)-2)) // a, b and c
+	return cli.Failed(cli.ExitIncomplete, "not judged: the workloads need %s, which the broker does not offer; %s", list, advice)
+}
+
+func (n need) isOf(workload string) bool { return slices.Contains(n.workloads, workload) }
+
+// lackingIn returns the name of the API if it is not offered, with the needed version if only older ones are, or "".
+func (n need) lackingIn(offered *kversion.Versions) string {
+	switch newest, ok := offered.LookupMaxKeyVersion(n.key.Int16()); {
+	case !ok:
+		return n.key.Name()
+	case newest < n.version:
+		return fmt.Sprintf("%s v%d", n.key.Name(), n.version)
+	}
+	return ""
 }
 
 // apiVersions returns the APIs and features that one of the brokers offers.

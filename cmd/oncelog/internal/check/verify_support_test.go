@@ -27,11 +27,16 @@ var (
 	groupAPIs       = []kmsg.Key{kmsg.FindCoordinator, kmsg.JoinGroup, kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.DeleteGroups}
 )
 
-// A youngBroker is a relay that hides some APIs of a broker.
+// A youngBroker is a relay that hides some APIs of a broker, or their newer versions.
 type youngBroker struct {
 	lacks      []kmsg.Key
+	newest     upTo
+	tv1        bool // the broker's transaction.version is 1
 	duplicates bool // removes the producer id from each batch, so that a repeated one is stored again
 }
+
+// An upTo has the newest version of some APIs.
+type upTo map[kmsg.Key]int16
 
 // start returns the address of the relay, which the broker also advertises.
 func (y youngBroker) start(t *testing.T) string {
@@ -40,7 +45,11 @@ func (y youngBroker) start(t *testing.T) string {
 		t.Fatal(err)
 	}
 	address := listener.Addr().String()
-	s := brokertest.Start(t, brokertest.Options{Properties: map[string]string{"advertised.listeners": "PLAINTEXT://" + address}})
+	options := brokertest.Options{Properties: map[string]string{"advertised.listeners": "PLAINTEXT://" + address}}
+	if y.tv1 {
+		options.Features = map[string]int16{"transaction.version": 1}
+	}
+	s := brokertest.Start(t, options)
 	var relays sync.WaitGroup
 	t.Cleanup(func() {
 		listener.Close()
@@ -68,24 +77,46 @@ func (y youngBroker) relay(t *testing.T, client, broker net.Conn) {
 		if key == kmsg.Produce && y.duplicates {
 			request = withoutProducerIDs(t, request, version)
 		}
+		if key == kmsg.CreateTopics && version < 4 && hasDefaultReplicas(t, request, version) {
+			t.Errorf("CreateTopics v%d has the replication factor -1, which needs v4", version)
+		}
 		if slices.Contains(y.lacks, key) || writeFrame(broker, request) != nil {
 			return
 		}
 		response := readFrame(broker)
 		if key == kmsg.ApiVersions && response != nil && binary.BigEndian.Uint16(response[4:]) == 0 {
-			versions := kmsg.ApiVersionsResponse{Version: version}
-			if err := versions.ReadFrom(response[4:]); err != nil {
-				t.Error(err)
-			}
-			versions.ApiKeys = slices.DeleteFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
-				return slices.Contains(y.lacks, kmsg.Key(k.ApiKey))
-			})
-			response = versions.AppendTo(response[:4:4])
+			response = y.lowered(t, response, version)
 		}
 		if response == nil || writeFrame(client, response) != nil {
 			return
 		}
 	}
+}
+
+// lowered returns an ApiVersions response without the hidden APIs and versions.
+func (y youngBroker) lowered(t *testing.T, response []byte, version int16) []byte {
+	versions := kmsg.ApiVersionsResponse{Version: version}
+	if err := versions.ReadFrom(response[4:]); err != nil {
+		t.Error(err)
+	}
+	versions.ApiKeys = slices.DeleteFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return slices.Contains(y.lacks, kmsg.Key(k.ApiKey))
+	})
+	for i, k := range versions.ApiKeys {
+		if newest, ok := y.newest[kmsg.Key(k.ApiKey)]; ok {
+			versions.ApiKeys[i].MinVersion, versions.ApiKeys[i].MaxVersion = min(k.MinVersion, newest), newest
+		}
+	}
+	return versions.AppendTo(response[:4:4])
+}
+
+// hasDefaultReplicas reports whether a CreateTopics request without tags has the replication factor -1.
+func hasDefaultReplicas(t *testing.T, request []byte, version int16) bool {
+	create := kmsg.CreateTopicsRequest{Version: version}
+	if err := create.ReadFrom(request[10+binary.BigEndian.Uint16(request[8:]):]); err != nil {
+		t.Error(err)
+	}
+	return create.Topics[0].ReplicationFactor == -1
 }
 
 // withoutProducerIDs returns a Produce request whose batches are not idempotent.
@@ -145,28 +176,36 @@ func TestAYoungBrokerIsJudged(t *testing.T) {
 		"all workloads without transactions": {youngBroker{lacks: transactionAPIs},
 			"", cli.ExitIncomplete, "need EndTxn and TxnOffsetCommit, which the broker does not offer; try --workload idem,churn\n"},
 		"churn without groups": {youngBroker{lacks: onlyRecords},
-			"-w churn", cli.ExitIncomplete, "need JoinGroup, which the broker does not offer; try --workload idem\n"},
+			"-w churn", cli.ExitIncomplete, "need JoinGroup, OffsetCommit and OffsetFetch, which the broker does not offer; try --workload idem\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			var out bytes.Buffer
-			cmd := VerifyCommand(&cli.App{Out: &out, Err: &out})
-			cmd.SilenceUsage, cmd.SilenceErrors = true, true
-			cmd.SetArgs(append([]string{"run", "-b", c.broker.start(t), "--history", filepath.Join(t.TempDir(), "h.jsonl")},
-				strings.Fields("--duration 1s --seed 1 --late 0 --lost 0 --cut 0 "+c.flags)...))
-			err := cmd.ExecuteContext(ctx)
-			fmt.Fprintln(&out, err)
-			code := cli.ExitOK
-			if err != nil {
-				code = cli.ExitCode(ctx, err)
-			}
-			if code != c.code || !strings.Contains(out.String(), c.says) {
-				t.Errorf("exit code %d, want %d and %q:\n%s", code, c.code, c.says, &out)
-			}
+			c.broker.wantRun(t, c.flags, c.code, c.says)
 		})
 	}
+}
+
+// wantRun checks the exit code and the output of a short verify run against the relay, and returns the file of its history.
+func (y youngBroker) wantRun(t *testing.T, flags string, want int, says string) (history string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var out bytes.Buffer
+	cmd := VerifyCommand(&cli.App{Out: &out, Err: &out})
+	cmd.SilenceUsage, cmd.SilenceErrors = true, true
+	history = filepath.Join(t.TempDir(), "h.jsonl")
+	cmd.SetArgs(append([]string{"run", "-b", y.start(t), "--history", history},
+		strings.Fields("--duration 1s --seed 1 --late 0 --lost 0 --cut 0 "+flags)...))
+	err := cmd.ExecuteContext(ctx)
+	fmt.Fprintln(&out, err)
+	code := cli.ExitOK
+	if err != nil {
+		code = cli.ExitCode(ctx, err)
+	}
+	if code != want || !strings.Contains(out.String(), says) {
+		t.Errorf("exit code %d, want %d and %q:\n%s", code, want, says, &out)
+	}
+	return history
 }
 
 // A workload with transactions still ends with one that is left open, so that the broker's timeout is checked.
