@@ -163,25 +163,35 @@ func codeName(code int16) string {
 // until polls cond until it returns true. If that does not happen within waitTime, it ends the case as failed and
 // reports the last value of seen.
 func (t *T) until(what string, cond func() (seen string, ok bool)) {
-	t.untilWithin(max(waitTime, t.patience), what, cond)
+	t.untilWithin(t.waitLimit(), what, cond)
 }
 
+// waitLimit returns how long the case waits for a condition that must eventually hold.
+func (t *T) waitLimit() time.Duration { return max(waitTime, t.patience) }
+
 // untilWithin polls cond until it returns true, and ends the case as failed if that takes longer than timeout. The
-// checks and requests of unsuccessful attempts are marked as retried.
+// failure says that a state did not come, so a wait for a value must use untilEqual.
 func (t *T) untilWithin(timeout time.Duration, what string, cond func() (seen string, ok bool)) {
+	if seen, ok := t.poll(timeout, cond); !ok {
+		t.fatalf(what, "within "+timeout.String(), "%s", seen)
+	}
+}
+
+// poll calls cond until it returns true or timeout has passed, and returns its last results. The checks and requests of
+// unsuccessful attempts are marked as retried.
+func (t *T) poll(timeout time.Duration, cond func() (seen string, ok bool)) (seen string, ok bool) {
 	deadline := time.Now().Add(timeout)
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		mark, looked := t.wire.Mark(), len(t.checks)
-		seen, ok := cond()
-		if ok {
-			return
+		if seen, ok = cond(); ok {
+			return seen, true
 		}
 		t.wire.Retried(mark)
 		for i := looked; i < len(t.checks); i++ {
 			t.checks[i].Retried = true
 		}
 		if time.Now().After(deadline) {
-			t.fatalf(what, "within "+timeout.String(), "%s", seen)
+			return seen, false
 		}
 		t.pause(pause)
 	}
@@ -192,13 +202,17 @@ func (t *T) untilCode(what string, want int16, attempt func() int16) {
 	t.untilEqual(what, codeName(want), func() any { return codeName(attempt()) })
 }
 
-// untilEqual calls get repeatedly until its result equals want when formatted with fmt.Sprint. It ends the case as
-// failed after waitTime.
+// untilEqual calls get repeatedly until its result equals want when formatted with fmt.Sprint. After waitTime, it ends
+// the case as failed, with want and the last result as the expected and actual values.
 func (t *T) untilEqual(what string, want any, get func() any) {
-	t.until(what, func() (string, bool) {
+	wanted := fmt.Sprint(want)
+	last, ok := t.poll(t.waitLimit(), func() (string, bool) {
 		seen := fmt.Sprint(get())
-		return seen, seen == fmt.Sprint(want)
+		return seen, seen == wanted
 	})
+	if !ok {
+		t.fatalf(what, wanted, "%s", last)
+	}
 }
 
 // settle calls attempt repeatedly while transient reports true for its error code, and returns the first other code. It
