@@ -68,7 +68,10 @@ func (t *T) interleave(log partition, tv int) (committed []string) {
 				}
 			}
 			producers[endsFirst].end(commits[endsFirst])
-			t.untilEqual("the first marker is written", true, func() any { return t.highWatermark(log) > last+1 })
+			t.until("the first marker is written", func() (string, bool) {
+				hw := t.highWatermark(log)
+				return fmt.Sprintf("high watermark %d", hw), hw > last+1
+			})
 			producers[1-endsFirst].endSettled(commits[1-endsFirst], log)
 		}
 	}

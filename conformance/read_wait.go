@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,7 +55,10 @@ var readWaitCases = []Case{{
 			result := send[*kmsg.FetchResponse](t, t.dialNode(log.leader()), req)
 			t.fetch(log, fetchCall{isolation: readCommitted, wait: 100}) // when this fetch returns, the other one is waiting too
 			small.end(commit)
-			t.untilEqual("the last stable offset advances", true, func() any { return t.lastStable(log) > 0 })
+			t.until("the last stable offset advances", func() (string, bool) {
+				lso := t.lastStable(log)
+				return fmt.Sprintf("LSO %d", lso), lso > 0
+			})
 			began := time.Now()
 			large.end(commit)
 			t.equal("the response has min_bytes", len(t.readFetch(result()).RecordBatches) >= minBytes, true)

@@ -74,15 +74,18 @@ var offsetStateRules = []stateRule{{
 	},
 }}
 
-// caughtUpOffset returns the result of OffsetFetch without require_stable, once it is none of the group's earlier offsets.
-// Kafka serves that request at the high watermark of __consumer_offsets, which can lag after a crash of a cluster.
+// caughtUpOffset returns the result of OffsetFetch without require_stable, once it is none of the group's earlier offsets,
+// or else the last result before the deadline. Kafka serves that request at the high watermark of __consumer_offsets,
+// which can lag after a crash of a cluster.
 func (s *state) caughtUpOffset(group string, earlier ...int64) string {
-	var c committedOffset
-	s.t.until("OffsetFetch returns the last committed offset", func() (string, bool) {
-		c = s.t.fetchOffset(group, s.log, false)
+	last, caughtUp := s.t.poll(s.t.waitLimit(), func() (string, bool) {
+		c := s.t.fetchOffset(group, s.log, false)
 		return c.offsetOrError(), c.code != codeNone || !slices.Contains(earlier, c.offset)
 	})
-	return c.offsetOrError()
+	if !caughtUp {
+		s.t.patience = 0 // the broker has had its time to load, and a second such wait would exceed that of the case
+	}
+	return last
 }
 
 // pendingOffset returns a producer that has committed offset 3 for the group. Its open transaction has offset 7 and

@@ -23,9 +23,9 @@ var topicConfigCases = []Case{{
 		t.code("set", t.alterConfig(tp, "retention.ms", kmsg.IncrementalAlterConfigOpSet, "12345678"), codeNone)
 		t.untilConfig("the new value", tp, "retention.ms", "12345678")
 		t.code("delete", t.alterConfig(tp, "retention.ms", kmsg.IncrementalAlterConfigOpDelete, ""), codeNone)
-		t.until("the default again", func() (string, bool) {
-			value, source := t.topicConfig(tp, "retention.ms")
-			return value, source == kmsg.ConfigSourceDefaultConfig
+		t.untilEqual("source after the deletion", kmsg.ConfigSourceDefaultConfig, func() any {
+			_, source := t.topicConfig(tp, "retention.ms")
+			return source
 		})
 		t.code("a value that is no number", t.alterConfig(tp, "retention.ms", kmsg.IncrementalAlterConfigOpSet, "soon"), codeInvalidConfig)
 		t.code("a config nobody knows", t.alterConfig(tp, "no.such.config", kmsg.IncrementalAlterConfigOpSet, "1"), codeInvalidConfig)
@@ -119,9 +119,9 @@ var topicConfigCases = []Case{{
 	Run: func(t *T) {
 		tp := t.newTopic(1, "retention.ms", "5000000", "max.message.bytes", "5000")
 		t.code("replace", t.replaceConfigs(tp, "segment.ms", "6000000"), codeNone)
-		t.until("the new config", func() (string, bool) {
+		t.untilEqual("the new config", "6000000 from "+kmsg.ConfigSourceDynamicTopicConfig.String(), func() any {
 			value, source := t.topicConfig(tp, "segment.ms")
-			return value, value == "6000000" && source == kmsg.ConfigSourceDynamicTopicConfig
+			return value + " from " + source.String()
 		})
 		for _, name := range []string{"retention.ms", "max.message.bytes"} {
 			_, source := t.topicConfig(tp, name)
@@ -132,9 +132,9 @@ var topicConfigCases = []Case{{
 		value, _ := t.topicConfig(tp, "segment.ms")
 		t.equal("after refusals", value, "6000000")
 		t.code("replace by nothing", t.replaceConfigs(tp), codeNone)
-		t.until("no config of its own", func() (string, bool) {
-			value, source := t.topicConfig(tp, "segment.ms")
-			return value, source != kmsg.ConfigSourceDynamicTopicConfig
+		t.untilEqual("segment.ms is still the topic's own", false, func() any {
+			_, source := t.topicConfig(tp, "segment.ms")
+			return source == kmsg.ConfigSourceDynamicTopicConfig
 		})
 	},
 }, {

@@ -34,12 +34,9 @@ var topicElectCases = []Case{{
 		before := p.topic.epochs[0]
 		t.equal("leader before", p.leader(), nodes[0])
 		t.settle("election", func(code int16) bool { return code == codePreferredNotAvailable }, func() int16 { return t.electLeader(electPreferred, p) })
-		t.until("leader", func() (string, bool) {
-			seen, ok := t.located(p.topic, 1)
-			if !ok {
-				return seen, false
-			}
-			return fmt.Sprintf("leader %d", p.leader()), p.leader() == nodes[1]
+		t.untilEqual("leader", nodes[1], func() any {
+			t.awaitLeaders(p.topic)
+			return p.leader()
 		})
 		t.record("leader epoch", p.topic.epochs[0] > before, fmt.Sprintf("above %d", before), fmt.Sprint(p.topic.epochs[0]))
 		t.code("once more", t.electLeader(electPreferred, p), codeElectionNotNeeded)
