@@ -1,6 +1,11 @@
 package conformance
 
-import "slices"
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
 
 var offsetStateRules = []stateRule{{
 	id:          "offset/1",
@@ -72,7 +77,44 @@ var offsetStateRules = []stateRule{{
 			s.t.equal("offset after the successor's commit", s.t.settledOffset(group, s.log), 3)
 		}
 	},
+}, {
+	id:          "offset/5",
+	title:       "OffsetFetch returns the offset of the last OffsetCommit, also after 6 MB of commits for one group",
+	requirement: "KAFKA-5600; CoordinatorLoaderImpl.load",
+	areas:       onlyCrash,
+	needs:       []Need{api(keyCreateTopics, 0)},
+	coordinator: true,
+	prepare: func(s *state) func() {
+		const last = 60 // Kafka loads offsets with a buffer of 5 MiB
+		s.log = s.t.newTopic(25).at(0)
+		group, earlier := s.t.newGroup(), []int64{-1}
+		mark := s.t.wire.Mark()
+		for offset := int64(1); offset < last; offset++ {
+			s.commitWithMetadata(group, offset)
+			earlier = append(earlier, offset)
+		}
+		s.t.wire.Retried(mark) // a recording needs only the last commit
+		s.commitWithMetadata(group, last)
+		return func() { s.t.equal("committed offset", s.caughtUpOffset(group, earlier...), last) }
+	},
 }}
+
+// commitWithMetadata commits the offset for each partition of the state's topic in one request, with 4,000 bytes of
+// metadata each. It skips the case if the broker rejects that much.
+func (s *state) commitWithMetadata(group string, offset int64) {
+	req := s.t.commitRequest(group, s.log, commitCall{offset: offset, metadata: strings.Repeat("m", 4000)})
+	parts := slices.Repeat(req.Topics[0].Partitions, len(s.log.topic.leaders))
+	for i := range parts {
+		parts[i].Partition = int32(i)
+	}
+	req.Topics[0].Partitions = parts
+	for _, result := range s.t.sendCommit(req) {
+		if result.ErrorCode == codeOffsetMetadataTooLarge || result.ErrorCode == kerr.InvalidCommitOffsetSize.Code {
+			s.t.skipf("needs %d offsets with 4,000 bytes of metadata each, but OffsetCommit gets %s", len(parts), codeName(result.ErrorCode))
+		}
+		s.t.mustCode("OffsetCommit", result.ErrorCode, codeNone)
+	}
+}
 
 // caughtUpOffset returns the result of OffsetFetch without require_stable, once it is none of the group's earlier offsets,
 // or else the last result before the deadline. Kafka serves that request at the high watermark of __consumer_offsets,

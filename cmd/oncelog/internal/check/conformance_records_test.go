@@ -217,7 +217,13 @@ func without(keys ...kmsg.Key) plantedBug {
 func TestCrashNeedsNoCreateTopics(t *testing.T) {
 	ids := sweep.Slice(0, []string{"crash/txn/1", "crash"})
 	d := disruptedRun{restart: crashing(), always: without(kmsg.CreateTopics, kmsg.DeleteTopics)}
-	d.want(t, conformance.Pass, ids...)
+	report, err := d.run(t, ids...)
+	unchecked := func(r conformance.Result) bool { // that case needs a topic with many partitions
+		return r.Verdict != conformance.Pass && (r.ID != "crash/offset/5" || r.Verdict != conformance.Skip)
+	}
+	if err != nil || slices.ContainsFunc(report.Results, unchecked) {
+		t.Errorf("%v; %s%s", err, report.Causes(), report.Summary())
+	}
 	d.bug = hidesNoAbort
 	d.want(t, conformance.Fail, "crash/txn/1")
 	d.restart = crashing((*brokertest.Cluster).Wipe)
