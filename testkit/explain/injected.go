@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +22,7 @@ const proxyClientID = "oncelog-proxy"
 
 const (
 	onlyLate        = "nothing: a fault rule has delayed or repeated this request"
+	abortsToBeSafe  = "nothing: after a fault rule, the client did not know whether a transaction was open"
 	ifStillRetrying = "nothing, if the client is still retrying: a fault rule has dropped its retries too. Otherwise "
 	spareFirstBatch = "A fault rule has hit this first batch of its producer, and Kafka 4.4 then does the same. To spare it, add nth=2 to the rule"
 	checkRejoin     = "check that the consumer joins again: a fault rule held up its requests or its coordinator"
@@ -118,6 +120,18 @@ func lateBy(h *history.History, e *history.Event) *history.Event {
 	return nil
 }
 
+// faultSinceLastBegin returns the newest fault before e, unless a transaction of e's producer has begun after it. It may be nil.
+func faultSinceLastBegin(h *history.History, e *history.Event) *history.Event {
+	hit := history.Newest(history.Before(h.Hits(), e))
+	beganSince := func(t *history.Transaction) bool {
+		return t.ID == e.TransactionalID && t.Begin != nil && t.Begin.After(hit.Event) && t.Begin.Before(e)
+	}
+	if hit == nil || slices.ContainsFunc(h.Transactions, beganSince) {
+		return nil
+	}
+	return hit.Event
+}
+
 // findFault returns the fault that has led to the broker's rejection p.e, and the advice that replaces that of its cause.
 // The fault is nil if there is none.
 func (p *past) findFault(cause Cause) (fault *history.Event, do string) {
@@ -125,7 +139,11 @@ func (p *past) findFault(cause Cause) (fault *history.Event, do string) {
 	case fault != nil:
 		return fault, onlyLate
 	case cause == EpochBump, cause == NotAdded, cause == NothingOpen:
-		return lateBy(p.h, p.e.Event), onlyLate
+		fault = lateBy(p.h, p.e.Event)
+		if isAbort := strings.Contains(p.e.Reason, "change to PrepareAbort"); fault == nil && cause == NothingOpen && isAbort {
+			return faultSinceLastBegin(p.h, p.e.Event), abortsToBeSafe
+		}
+		return fault, onlyLate
 	case p.e.Err() != kerr.UnknownMemberID:
 		return nil, ""
 	}

@@ -11,7 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/broker/fault"
@@ -155,6 +157,33 @@ func TestALateEndTxnIsNotTheServicesMistake(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A client of TV1 cannot know whether its failed AddPartitionsToTxn has opened a transaction, so it aborts.
+func TestAnAbortToBeSafeIsNotTheServicesMistake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDevCluster(t, 1)
+		producer := c.client(append(c.proxied, kgo.TransactionalID("billing"), kgo.MaxVersions(kversion.V3_8_0()), kgo.RequestRetries(0))...)
+		write := func() error {
+			c.must(producer.BeginTransaction())
+			return producer.ProduceSync(c.Context(), &kgo.Record{Topic: "invoices"}).FirstErr()
+		}
+		c.must(write())
+		c.must(producer.EndTransaction(c.Context(), kgo.TryCommit))
+		id, epoch, err := producer.ProducerID(c.Context())
+		c.must(err)
+		c.addRule("drop api=AddPartitionsToTxn")
+		add := kmsg.AddPartitionsToTxnRequest{TransactionalID: "billing", ProducerID: id, ProducerEpoch: epoch}
+		add.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "invoices", Partitions: []int32{0}}}
+		if _, err := add.RequestWith(c.Context(), producer); err == nil {
+			t.Fatal("the dropped request has got a response")
+		}
+		abort, err := (&kmsg.EndTxnRequest{TransactionalID: "billing", ProducerID: id, ProducerEpoch: epoch}).RequestWith(c.Context(), producer)
+		if err != nil || abort.ErrorCode != kerr.InvalidTxnState.Code {
+			t.Fatalf("the abort got %+v, %v", abort, err)
+		}
+		c.wantNoBlame()
+	})
 }
 
 // The test fails while its rule still hits each attempt of the service.
