@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
@@ -37,13 +38,13 @@ func newConfirming(t *testing.T, cluster *brokertest.Cluster) *confirming {
 	return m
 }
 
-// work polls and accepts records as a share group member until ctx is done. It adds a record's value to confirmed when
-// a broker confirms its acceptance, and fails the test if such a record is delivered again.
+// work polls and accepts records as a share group member until ctx is done. It stores each record's value in confirmed,
+// with true if a broker confirms its acceptance, and fails the test if such a record is delivered again.
 func (m *confirming) work(ctx context.Context, t *testing.T, confirmed *sync.Map) {
 	for ctx.Err() == nil {
 		records := m.client.PollRecords(ctx, 20).Records()
 		for _, r := range records {
-			if _, again := confirmed.Load(string(r.Value)); again {
+			if was, _ := confirmed.LoadOrStore(string(r.Value), false); was == true {
 				t.Errorf("record %s of partition %d comes again after its acceptance was confirmed", r.Value, r.Partition)
 			}
 			r.Ack(kgo.AckAccept)
@@ -63,7 +64,8 @@ func (m *confirming) work(ctx context.Context, t *testing.T, confirmed *sync.Map
 }
 
 // The brokers, with their leaders and coordinators, are killed and restarted one after the other. Every record of a
-// share group is accepted, and none is delivered again after its acceptance was confirmed.
+// share group is delivered and accepted, and none is delivered again after its acceptance was confirmed. A broker can die
+// between storing an acceptance and confirming it, so only the group's start offsets show that all are accepted.
 func TestShareGroupOutlivesBrokers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -105,13 +107,23 @@ func TestShareGroupOutlivesBrokers(t *testing.T) {
 			confirmed.Range(func(any, any) bool { n++; return true })
 			return n
 		}
-		for count() < records && ctx.Err() == nil {
+		finished := func() (n int64) {
+			groups, err := kadm.NewClient(producer).DescribeShareGroupOffsets(t.Context(), "g")
+			if err != nil {
+				t.Log(err)
+			}
+			for _, o := range groups["g"].Offsets["t"] {
+				n += o.StartOffset
+			}
+			return n
+		}
+		for finished() < records && ctx.Err() == nil {
 			time.Sleep(time.Second)
 		}
 		stop()
 		members.Wait()
-		if n := count(); n != records {
-			t.Errorf("%d of %d records were accepted", n, records)
+		if delivered, accepted := count(), finished(); delivered != records || accepted != records {
+			t.Errorf("of %d records, %d were delivered and %d accepted", records, delivered, accepted)
 		}
 	})
 }
