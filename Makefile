@@ -202,6 +202,11 @@ producers: $(if $(PROGRAM),,build) ## stop, kill and pause brokers and fail thei
 judge: ## fuzz how three replicas append, with LEADERSHIPS changes of leader
 	$(GO) test -count=1 -run '^TestAppendFuzz$$' -v -timeout 30m ./replication -leaderships $(LEADERSHIPS)
 
+explore: build ## run the conformance suite's random sequences with new seeds for 10 minutes, across crashes
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
+	bin/oncelog conformance run --explore 10m --traces out/explore -b 127.0.0.1:30400 --restart "kill -9 \$$(cat $$dir/pid)" \
+		--start "bin/oncelog dev --headless --port 30400 --log-dirs $$dir/data & echo \$$! >$$dir/pid"
+
 members: ## fuzz moves of one partition with lost disks, power failures and broken links
 	$(GO) test -C replication -count=1 -run '^TestMembersFuzz$$' -timeout 60m -members $(SEEDS) -members-from $(FROM)
 

@@ -28,10 +28,9 @@ func (s *sequence) check() {
 	}
 	var m *mismatch
 	deadline, _ := s.t.ctx.Deadline() // every case has one; it must not hide the mismatch
-	began, patience := time.Now(), min(s.patience, time.Until(deadline)*3/4)
-	s.t.untilWithin(2*patience, comparedCheck, func() (string, bool) {
+	s.t.poll(min(s.patience, time.Until(deadline)*3/4), func() (string, bool) {
 		m = s.compare()
-		return "", m == nil || !m.mayPass || time.Since(began) > patience
+		return "", m == nil || !m.mayPass
 	})
 	if m == nil {
 		return

@@ -31,7 +31,7 @@ type Config struct {
 	Expect      map[string]string // maps the id of each case that is known to fail on this target to the reason
 	Parallel    int               // number of concurrent cases; 0 means 1
 	Repeat      int               // number of times that each case runs; 0 means 1
-	Seed        uint64            // shuffles the cases; 0 keeps the listed order
+	Seed        uint64            // shuffles the cases, and chooses those of Explore; 0 keeps the listed order
 	Timeout     time.Duration     // for one case; 0 means 60 s
 	Start       string            // shell command that starts the target if none responds; it is stopped after the run
 	Traces      string            // gets a subdirectory with all requests and responses of each case that differs; "" for none

@@ -130,7 +130,7 @@ func (s *suite) explore(ctx context.Context, out *progress) (results []Result) {
 	if s.config.Restart != nil {
 		size = max(size, recordedSeeds/2) // a restart can take a minute
 	}
-	seed := recordedSeeds + 1 + mathrand.Uint64N(lastSeed)
+	seed := recordedSeeds + 1 + mathrand.NewPCG(cmp.Or(s.config.Seed, mathrand.Uint64()), 0).Uint64()%lastSeed
 	for began := time.Now(); ; {
 		s.cases = nil
 		for ; len(s.cases) < size; seed++ {

@@ -42,6 +42,7 @@ jobs:
           - run: make govulncheck
           # Long runs
           - {run: make fuzz, minutes: 60}
+          - run: make explore
           - run: make failover
           - run: make group
           - run: make find-scale

@@ -35,6 +35,7 @@ var stages = []stage{
 	{name: "compaction", cases: "compaction endurance recovery", brokers: 1},
 	{name: "txn", cases: "txn", brokers: 1},
 	{name: "crash", cases: "crash", brokers: 1},
+	{name: "sequence", cases: "sequence", brokers: 1},
 	{name: "leader", cases: "leader", brokers: 3},
 	{name: "other", cases: "protocol produce fetch follower offsets topic group consumer share deadletter", brokers: 1},
 	{name: "destructive", cases: "--destructive protocol/close endurance/txn/2", brokers: 1},

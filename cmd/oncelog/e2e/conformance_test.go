@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -47,7 +48,7 @@ func inProcess(t *testing.T, more ...map[string]string) string {
 }
 
 // TestConformance checks that an in-process broker passes every case of the suite, as Apache Kafka does, except those
-// that need several brokers or a login.
+// that need several brokers, a login or a crash. It runs a tenth of the random sequences.
 func TestConformance(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -55,6 +56,12 @@ func TestConformance(t *testing.T) {
 	soon["group.consumer.min.session.timeout.ms"] = "6000"                                                        // instead of 45 s
 	config := conformance.Config{Brokers: []string{inProcess(t, soon)}, Parallel: 4, Strict: true, Destructive: true}
 	config.Timeout = 5 * time.Minute // for txn/overflow on a loaded machine
+	leftOut := regexp.MustCompile(`^(crash/|sequence/restart/|sequence/seed/\d*[1-9]$)`)
+	for _, c := range conformance.Cases() {
+		if !leftOut.MatchString(c.ID) {
+			config.Filter = append(config.Filter, c.ID)
+		}
+	}
 	report, err := conformance.Run(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)

@@ -31,6 +31,7 @@ type disruptedRun struct {
 	baseline   *conformance.Report
 	timeout    time.Duration
 	repeat     int
+	explore    time.Duration
 	restart    func(context.Context, *brokertest.Cluster) error
 	bug        plantedBug // begins with the restart, the first election or the first Fetch, so after the state was prepared
 	always     plantedBug // acts from the start
@@ -56,7 +57,10 @@ func (d disruptedRun) run(t *testing.T, ids ...string) (report conformance.Repor
 		c := brokertest.StartCluster(t, max(1, d.brokers), options)
 		var active atomic.Bool
 		config := conformance.Config{Brokers: c.Addresses(), Filter: ids, Parallel: 4, Destructive: true, Timeout: d.timeout}
-		config.Repeat, config.Baseline = d.repeat, d.baseline
+		config.Repeat, config.Baseline, config.Explore = d.repeat, d.baseline, d.explore
+		if d.explore > 0 {
+			config.Seed = 1
+		}
 		config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := c.Network.Dial(ctx, network, address)
 			return &buggyConn{Conn: conn, bug: d.bug.afterDisruption(&active).and(d.always), dead: new(atomic.Bool)}, err

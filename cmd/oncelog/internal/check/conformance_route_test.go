@@ -139,7 +139,8 @@ func (s *standIn) run(t *testing.T, config conformance.Config, ids string) confo
 	t.Helper()
 	s.offered, s.nodes, s.refused = map[int16]kmsg.ApiVersionsResponseApiKey{}, map[string]int32{}, map[string]bool{}
 	for _, c := range selectCases(t, ids) {
-		if !slices.Contains(otherVersionOnPurpose, c.ID) {
+		isLaterSeed := strings.HasPrefix(c.ID, "sequence/seed/") && !slices.Contains(seeds(5), c.ID)
+		if !slices.Contains(otherVersionOnPurpose, c.ID) && !isLaterSeed {
 			config.Filter = append(config.Filter, c.ID)
 		}
 	}

@@ -1,0 +1,195 @@
+package check
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/conformance"
+	"github.com/oncelog/oncelog/conformance/report"
+	"github.com/oncelog/oncelog/internal/testing/sweep"
+)
+
+// seeds returns the ids of the first n random sequences.
+func seeds(n int) (ids []string) {
+	for seed := range n {
+		ids = append(ids, fmt.Sprint("sequence/seed/", seed+1))
+	}
+	return ids
+}
+
+func TestSequencesShareTheCrash(t *testing.T) {
+	for _, brokers := range sweep.Slice(0, []int{1, 3}) {
+		crashes := 0
+		d := disruptedRun{brokers: brokers, restart: crashing(func(*brokertest.Cluster, int32) { crashes++ })}
+		d.want(t, conformance.Pass, append(sweep.Slice(0, seeds(20)), "sequence/restart", "crash/txn/1")...)
+		if crashes != brokers {
+			t.Errorf("%d crashes of %d brokers", crashes, brokers)
+		}
+	}
+}
+
+func produceBug(edit func(*kmsg.ProduceResponseTopicPartition)) plantedBug {
+	return responseBug(func(resp *kmsg.ProduceResponse) { edit(&resp.Topics[0].Partitions[0]) })
+}
+
+func hidesError(hidden ...*kerr.Error) plantedBug {
+	return produceBug(func(p *kmsg.ProduceResponseTopicPartition) {
+		if slices.Contains(hidden, kerr.TypedErrorForCode(p.ErrorCode)) {
+			p.ErrorCode = 0
+		}
+	})
+}
+
+// forgetsProducers stores each idempotent batch as one without a producer id.
+var forgetsProducers = requestBug(func(req *kmsg.ProduceRequest) {
+	if batch := req.Topics[0].Partitions[0].Records; req.TransactionID == nil {
+		copy(batch[43:], bytes.Repeat([]byte{0xff}, 14)) // producer id, epoch and first sequence
+		binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
+	}
+})
+
+func listBug(edit func(req *kmsg.ListOffsetsRequest, p *kmsg.ListOffsetsRequestTopicPartition)) plantedBug {
+	return requestBug(func(req *kmsg.ListOffsetsRequest) { edit(req, &req.Topics[0].Partitions[0]) })
+}
+
+// sequenceBugs has a bug for each kind of check of the sequences, by the text with which a case must report it.
+var sequenceBugs = map[string]struct {
+	id  string
+	bug plantedBug
+}{
+	"EndTxn: INVALID_PRODUCER_ID_MAPPING": {"sequence/written/2", refusesCommits},
+	"DeleteGroups: GROUP_ID_NOT_FOUND": {"sequence/restart/2",
+		requestBug(func(req *kmsg.DeleteGroupsRequest) { req.Groups[0] = "another" })},
+	"Produce after a gap: NONE":       {"sequence/seed/1", hidesError(kerr.OutOfOrderSequenceNumber)},
+	"Produce with an old epoch: NONE": {"sequence/seed/3", hidesError(kerr.InvalidProducerEpoch)},
+	"TxnOffsetCommit with an old epoch: NONE": {"sequence/seed/2", responseBug(func(resp *kmsg.TxnOffsetCommitResponse) {
+		if p := &resp.Topics[0].Partitions[0]; p.ErrorCode == kerr.InvalidProducerEpoch.Code {
+			p.ErrorCode = 0
+		}
+	})},
+	"records that the retries added: a copy": {"sequence/seed/13", forgetsProducers},
+	"base offset of a new batch: 0":          {"sequence/written/4", produceBug(func(p *kmsg.ProduceResponseTopicPartition) { p.BaseOffset = 0 })},
+	"log start offset, in a/0: 0": {"sequence/written/1",
+		requestBug(func(req *kmsg.DeleteRecordsRequest) { req.Topics[0].Partitions[0].Offset = 0 })},
+	"records shown to read_uncommitted, in a/0 from offset 0: []":          {"sequence/written/4", delivering("v", 0)},
+	"records shown to read_uncommitted, in a/0 from offset 0: [v3@0 v3@0]": {"sequence/written/2", delivering("v3", 2)},
+	"records shown to read_committed, in a/0 from offset 1: [v2@1]": {"sequence/written/1",
+		requestBug(func(req *kmsg.FetchRequest) { req.IsolationLevel = 0 })},
+	"last stable offset with an open transaction, in a/0: 2": {"sequence/written/1",
+		listBug(func(req *kmsg.ListOffsetsRequest, _ *kmsg.ListOffsetsRequestTopicPartition) { req.IsolationLevel = 0 })},
+	"last stable offset without an open transaction, in a/0: 0": {"sequence/written/4",
+		listBug(func(req *kmsg.ListOffsetsRequest, p *kmsg.ListOffsetsRequestTopicPartition) {
+			if req.IsolationLevel == 1 {
+				p.Timestamp = -2 // the earliest offset
+			}
+		})},
+	"committed offset, in a/0 for the group g: -1": {"sequence/seed/1",
+		requestBug(func(req *kmsg.OffsetCommitRequest) { req.Group = "another" })},
+	"committed offset with require_stable, in a/0 for the group g: -1": {"sequence/written/3",
+		requestBug(func(req *kmsg.OffsetFetchRequest) { req.RequireStable = false })},
+}
+
+func TestEachCheckOfASequenceSaysNo(t *testing.T) {
+	for text, tt := range sequenceBugs {
+		t.Run(text, func(t *testing.T) {
+			d := disruptedRun{always: tt.bug}
+			if strings.HasPrefix(tt.id, "sequence/restart") {
+				d.restart = crashing()
+			}
+			wantText(t, d.want(t, conformance.Fail, tt.id), "actual      "+text)
+		})
+	}
+}
+
+func TestAFailedSequenceIsAShortBugReport(t *testing.T) {
+	r, err := disruptedRun{always: hidesNoAbort, restart: crashing()}.run(t, "sequence/seed/3")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{
+		"Start an instance of the transactional producer y, with protocol 2.",
+		"Create the topic a.",
+		"Write v1 to a/0 in the transaction of y.",
+		"Start an instance of the transactional producer y, with protocol 1.",
+		"Read the records and the offsets.",
+		"Expected [], but got [v1@0] (records shown to read_committed, in a/0 from offset 0).",
+	}
+	if got := r.Results[0]; !slices.Equal(got.Steps, want) || got.Rerun([]string{"h:1"}) != "oncelog conformance run -b h:1 "+got.ID {
+		t.Fatal(got.Text([]string{"h:1"}))
+	}
+	for form, write := range report.Forms {
+		var text strings.Builder
+		if err := write(&text, r); err != nil || !strings.Contains(text.String(), "Create the topic a.") {
+			t.Errorf("the report as %s lacks the steps: %v", form, err)
+		}
+	}
+}
+
+func TestAFailureAfterTheCrashKeepsItsRestart(t *testing.T) {
+	isRestarted := false
+	d := disruptedRun{restart: crashing(func(*brokertest.Cluster, int32) { isRestarted = true })}
+	d.always = responseBug(func(resp *kmsg.OffsetFetchResponse) {
+		if group := resp.Groups[0]; isRestarted && group.ErrorCode == 0 && strings.HasSuffix(group.Group, "-2-1-g") {
+			group.Topics[0].Partitions[0].Offset = 1
+		}
+	})
+	text := d.want(t, conformance.Fail, "sequence/restart/2")
+	for _, part := range []string{"Delete the group g.", "Restart the broker.", "Expected -1, but got 1", " --restart COMMAND"} {
+		wantText(t, text, part)
+	}
+}
+
+// The broker is down until all open transactions have timed out.
+func TestASequenceAllowsAnAbortInTheRestart(t *testing.T) {
+	d := disruptedRun{timeout: time.Hour, restart: crashing(func(*brokertest.Cluster, int32) { time.Sleep(20 * time.Minute) })}
+	d.want(t, conformance.Pass, "sequence/restart/1", "sequence/restart/6", "sequence/seed/1")
+}
+
+// A transaction that can still commit was not aborted, so it excuses nothing.
+func TestATransactionThatSurvivesTheRestartMustBlockReaders(t *testing.T) {
+	isRestarted := false
+	d := disruptedRun{restart: crashing(func(*brokertest.Cluster, int32) { isRestarted = true })}
+	d.always = listBug(func(req *kmsg.ListOffsetsRequest, _ *kmsg.ListOffsetsRequestTopicPartition) {
+		if isRestarted && strings.HasSuffix(req.Topics[0].Topic, "-1-1-a") { // and not the topics of shorter attempts
+			req.IsolationLevel = 0
+		}
+	})
+	wantText(t, d.want(t, conformance.Fail, "sequence/restart/1"), "was still open: a commit then succeeded.")
+}
+
+func TestABrokerRunsTheSequencesWithoutWhatItLacks(t *testing.T) {
+	d := disruptedRun{always: without(kmsg.DeleteRecords, kmsg.DeleteGroups, kmsg.OffsetDelete, kmsg.DescribeTransactions, kmsg.TxnOffsetCommit)}
+	d.want(t, conformance.Pass, seeds(3)...)
+	wantText(t, d.want(t, conformance.Skip, "sequence/written/1"), "DeleteRecords")
+	d.always = without(kmsg.InitProducerID, kmsg.OffsetCommit, kmsg.CreateTopics)
+	wantText(t, d.want(t, conformance.Skip, "sequence/seed/3"), "its steps leave no record")
+}
+
+func TestANewSeedLeavesOnlyADoubt(t *testing.T) {
+	for want, bug := range map[int]plantedBug{cli.ExitOK: {}, cli.ExitIncomplete: delivering("v", 2)} {
+		for _, d := range []disruptedRun{{always: bug, explore: time.Nanosecond}, {always: bug}} {
+			var ids []string
+			if d.explore == 0 {
+				ids = []string{"sequence/seed/201"}
+			}
+			r, err := d.run(t, ids...)
+			if err != nil || len(r.Results) == 0 || r.Count(conformance.Fail) > 0 || len(r.Results[0].Oracle) > 0 {
+				t.Fatalf("%v; %s", err, r.Summary())
+			}
+			if err := reportError(r, false); (err == nil) != (want == cli.ExitOK) || err != nil && cli.ExitCode(t.Context(), err) != want {
+				t.Errorf("%v, want the exit code %d: %s%s", err, want, r.Causes(), r.Summary())
+			}
+		}
+	}
+}
