@@ -128,10 +128,10 @@ func (s *sequence) write(w *writer, st step) {
 	}
 }
 
-// newest returns the last batch of w's current epoch in a partition with the name of p, or nil.
+// newest returns the last batch of w's current epoch in p, or nil. The sequences of a new topic begin at 0.
 func (w *writer) newest(p partition) *storedBatch {
 	for _, b := range slices.Backward(w.sent) {
-		if b.producerID == w.current.id && b.producerEpoch == w.current.epoch && keyOf("", b.to) == keyOf("", p) {
+		if b.producerID == w.current.id && b.producerEpoch == w.current.epoch && b.to == p {
 			return b
 		}
 	}
@@ -142,7 +142,7 @@ func (w *writer) newest(p partition) *storedBatch {
 func (s *sequence) mayRejectWrite(w *writer, p partition) bool {
 	isPredecessor := func(other partition) bool { return other != p && keyOf("", other) == keyOf("", p) }
 	last := w.newest(p)
-	beganInDeletedTopic := last != nil && last.to != p || w.tx.isOpen() && slices.ContainsFunc(w.tx.partitions, isPredecessor)
+	beganInDeletedTopic := w.tx.isOpen() && slices.ContainsFunc(w.tx.partitions, isPredecessor)
 	return beganInDeletedTopic || w.retriedLate == w.current || last != nil && s.isForgotten(last)
 }
 
@@ -166,8 +166,8 @@ func (s *sequence) retry(w *writer, st step) {
 		w.retriedLate = w.current
 	}
 	switch isNewest := b == w.newest(b.to) && (b.tx == nil || b.tx.isOpen()); {
-	case result.ErrorCode == codeNone && result.BaseOffset > b.offset:
-		s.t.fatalf("records that the retries added", "none", "a copy at offset %d", result.BaseOffset)
+	case result.ErrorCode == codeNone && result.BaseOffset >= 0 && result.BaseOffset != b.offset:
+		s.t.fatalf("records that the retries added", fmt.Sprint("the batch at offset ", b.offset), "a copy at offset %d", result.BaseOffset)
 	case isNewest && result.ErrorCode != kerr.DuplicateSequenceNumber.Code:
 		s.accepted(w, "retry of the newest batch", result.ErrorCode, false)
 	}
@@ -198,7 +198,7 @@ func (s *sequence) end(st step, commit bool) {
 	if w := s.writers[st.producer]; w != nil && w.tx.isOpen() {
 		s.say("%s the transaction of %s.", map[bool]string{true: "Commit", false: "Abort"}[commit], w.name)
 		mayBeAborted := w.tx.mayBeAborted()
-		s.accepted(w, "EndTxn", w.tryEnd(commit), mayBeAborted)
+		s.sawAbort = !s.accepted(w, "EndTxn", w.tryEnd(commit), mayBeAborted) || s.sawAbort
 	}
 }
 
@@ -217,7 +217,7 @@ func (s *sequence) bumpTxn(st step) {
 	s.say("Send InitProducerId with the producer id and the epoch of %s.", w.name)
 	c := w.current.resumeCall()
 	c.timeout = w.call.timeout
-	mayFence := s.isKafka3() && w.tx.isOpen() // by the abort that the request itself has caused
+	mayFence := s.newestProtocol() == 1 && w.tx.isOpen() // as Kafka does, by the abort that the request itself has caused
 	if resp := s.t.initSettled(c); s.accepted(w, "InitProducerId with its own epoch", resp.ErrorCode, mayFence) {
 		w.become(&producer{t: s.t, txid: c.txid, id: resp.ProducerID, epoch: resp.ProducerEpoch, tv: w.tv, next: map[partition]int32{}})
 	}
@@ -333,15 +333,18 @@ func (s *sequence) canDelete(matches func(offsetKey) bool) bool {
 		return true
 	}
 	s.awaitMarkers()
-	return !s.isPending(matches)
+	return s.pending(matches) == nil
 }
 
 // offsetsDeleted applies the response to a deletion. The broker may reject it if none of its offsets is committed.
 func (s *sequence) offsetsDeleted(request string, code int16, matches func(offsetKey) bool) {
-	if code == codeNone {
+	switch {
+	case code == codeNone, code == codeGroupIDNotFound && s.isCommitted(matches): // an attempt that timed out can have done it
 		s.deleteOffsets(matches)
-	} else if s.isCommitted(matches) {
+	case s.isCommitted(matches):
 		s.t.requireCode(request, code, codeNone)
+	default:
+		s.say("The broker returns %s, as it may.", codeName(code))
 	}
 }
 
@@ -355,7 +358,7 @@ func (s *sequence) deleteTopic(st step) {
 	s.t.topics = slices.DeleteFunc(s.t.topics, func(other *topic) bool { return other.name == tp.name })
 	s.deleted[st.topic] = true
 	s.t.gone(tp)
-	hadOffsets := s.isCommitted(ofTopic(tp)) || s.isPending(ofTopic(tp))
+	hadOffsets := s.isCommitted(ofTopic(tp)) || s.pending(ofTopic(tp)) != nil
 	if s.deleteOffsets(ofTopic(tp)); hadOffsets { // the coordinators delete them later
 		s.check()
 	}

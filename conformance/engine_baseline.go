@@ -32,7 +32,7 @@ func (r *Result) compareWith(earlier Result) {
 		r.Verdict = Fail
 		r.Checks = append(r.Checks, Check{What: dataCheck, Want: "the suite's topics and offsets", Got: "none", WrongRecords: true})
 	}
-	markKnown(r.Checks, earlier.Checks)
+	markKnown(r.ID, r.Checks, earlier.Checks)
 	failed := r.Verdict == Fail || r.Verdict == ExpectedFail
 	switch fresh := slices.IndexFunc(r.Checks, Check.newlyDiffers); {
 	case failed && hasWrongRecords(r.Checks) && earlier.Verdict == Note && earlier.sawItsRule(): // a stored note can cover them
@@ -87,18 +87,22 @@ func (c Check) newlyDiffers() bool { return !c.OK && !c.Known }
 
 // markKnown sets Known in the failed checks that equal a failed check in earlier. Each earlier check allows one,
 // because a case may repeat a check, for example with each transaction protocol.
-func markKnown(checks, earlier []Check) {
+func markKnown(id string, checks, earlier []Check) {
+	key := Check.difference
+	if areaOf(id) == sequenceArea {
+		key = Check.sequenceDifference
+	}
 	allowed := map[difference]int{}
 	for _, c := range earlier {
 		if !c.OK {
-			allowed[c.difference()]++
+			allowed[key(c)]++
 		}
 	}
 	for i, c := range checks {
 		if c.OK {
 			continue
 		}
-		d := c.difference()
+		d := key(c)
 		checks[i].Known = allowed[d] > 0
 		if !c.Retried { // the number of attempts depends on timing
 			allowed[d]--
@@ -123,6 +127,9 @@ var (
 	// assignedText matches the names of checks whose numbers the broker may choose anew in each run.
 	assignedText = lazy.Regexp(`\b(ids?|epochs?|session|bytes|size|throttle_time_ms)\b`)
 )
+
+// sequenceDifference leaves out the place and the values, which differ with the seed, and if the steps were shortened.
+func (c Check) sequenceDifference() difference { return difference{what: kindOf(c)} }
 
 // difference normalizes c. Unlike a normalizer, it needs only the text of the check, which is all that a report keeps.
 func (c Check) difference() difference {

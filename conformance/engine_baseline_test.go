@@ -23,7 +23,7 @@ func TestBaselineIgnoresOnlyWhatVariesBetweenRuns(t *testing.T) {
 		{"CreateTopics", "POLICY_VIOLATION (44)", `POLICY_VIOLATION (44): "no"`, true},
 	} {
 		now := []Check{{What: tt.what, Got: tt.now}}
-		markKnown(now, []Check{{What: tt.what, Got: tt.before}})
+		markKnown("a/b/1", now, []Check{{What: tt.what, Got: tt.before}})
 		if now[0].Known != tt.known {
 			t.Errorf("%+v: got the opposite", tt)
 		}

@@ -140,8 +140,8 @@ func failureGroups(failed []Result, kind failureKind) (groups []failureGroup, ca
 			continue
 		}
 		key, area := c.groupKey(), areaOf(one.ID)
-		if area == sequenceArea { // the values differ with each seed
-			key = difference{what: kindOf(c)}
+		if area == sequenceArea {
+			key = c.sequenceDifference()
 		}
 		i := slices.IndexFunc(groups, func(g failureGroup) bool {
 			// Different checks in different areas share an error code only by chance.

@@ -9,12 +9,13 @@ import (
 // A mismatch is a difference between a broker and the model of a sequence.
 type mismatch struct {
 	Check
-	mayPass bool // the broker may only be behind
+	mayPass bool         // the broker may only be behind
+	ifAbort *transaction // the open one whose abort would explain the mismatch, or nil
 }
 
 // newMismatch returns a mismatch of some kind in a place, such as a partition. kindOf undoes the joining.
 func newMismatch(kind, place string, want, got any, mayPass bool) *mismatch {
-	return &mismatch{Check{What: kind + placeSeparator + place, Want: fmt.Sprint(want), Got: fmt.Sprint(got)}, mayPass}
+	return &mismatch{Check{What: kind + placeSeparator + place, Want: fmt.Sprint(want), Got: fmt.Sprint(got)}, mayPass, nil}
 }
 
 const placeSeparator = ", in "
@@ -28,17 +29,20 @@ func (s *sequence) check() {
 	}
 	var m *mismatch
 	deadline, _ := s.t.ctx.Deadline() // every case has one; it must not hide the mismatch
-	s.t.poll(min(s.patience, time.Until(deadline)*3/4), func() (string, bool) {
+	began := time.Now()
+	s.t.poll(min(s.patience, time.Until(deadline)/2), func() (string, bool) {
+		s.t.pause(time.Since(began) / 4) // each attempt adds dozens of requests to the trace
 		m = s.compare()
 		return "", m == nil || !m.mayPass
 	})
 	if m == nil {
 		return
 	}
-	if abortedX, abortedY := s.wasAborted(s.writers[0]), s.wasAborted(s.writers[1]); abortedX || abortedY {
-		s.afterword = ""
-		s.check()
-		return
+	for _, w := range s.writers {
+		if w != nil && w.tx != nil && w.tx == m.ifAbort && s.wasAborted(w) {
+			s.check()
+			return
+		}
 	}
 	s.t.checks = append(s.t.checks, m.Check)
 	s.t.failNow()
@@ -94,9 +98,10 @@ func (s *sequence) logStart(p partition) (start int64) {
 }
 
 func (s *sequence) compareRecords(p partition, from int64, isolation int8) *mismatch {
-	must, may := s.logOf(p).shown(from, isolation)
+	log := s.logOf(p)
+	must, may := log.shown(from, isolation)
 	got := s.read(p, from, isolation)
-	s.checked += len(s.logOf(p).records)
+	s.checked += len(log.records)
 	isPrefix := len(got) <= len(may) && fmt.Sprint(got) == fmt.Sprint(may[:len(got)])
 	if isPrefix && len(got) >= len(must) {
 		return nil
@@ -104,6 +109,10 @@ func (s *sequence) compareRecords(p partition, from int64, isolation int8) *mism
 	kind := "records shown to " + []string{readUncommitted: "read_uncommitted", readCommitted: "read_committed"}[isolation]
 	m := newMismatch(kind, fmt.Sprint(s.nameOf(p), " from offset ", from), must, got, isPrefix)
 	m.WrongRecords = true
+	isShownWrongly := func(r modelRecord) bool { return r.isUncommitted() && slices.Contains(got, r.String()) }
+	if first, blocks := log.firstOpen(log.unblockedBelow); blocks && isolation == readCommitted && !slices.ContainsFunc(log.records, isShownWrongly) {
+		m.ifAbort = first.tx
+	}
 	return m
 }
 
@@ -131,8 +140,13 @@ func (s *sequence) compareStable(p partition) *mismatch {
 	log := s.logOf(p)
 	var stable, end int64
 	s.t.readBack(func() { stable, end = s.t.lastStable(p), s.t.highWatermark(p) })
-	if first, blocks := log.firstOpen(log.unblockedBelow); blocks && stable > max(first, log.start) {
-		return newMismatch("last stable offset with an open transaction", s.nameOf(p), max(first, log.start), stable, false)
+	if first, blocks := log.firstOpen(log.unblockedBelow); blocks && stable > max(first.offset, log.start) {
+		m := newMismatch("last stable offset with an open transaction", s.nameOf(p), max(first.offset, log.start), stable, false)
+		m.ifAbort = first.tx
+		return m
+	}
+	if end < log.end() {
+		return newMismatch("high watermark", s.nameOf(p), fmt.Sprint("at least ", log.end()), end, true)
 	}
 	if _, mayBlock := log.firstOpen(0); !mayBlock && stable != end {
 		return newMismatch("last stable offset without an open transaction", s.nameOf(p), end, stable, true)
@@ -154,5 +168,11 @@ func (s *sequence) compareOffset(key offsetKey, stable bool) *mismatch {
 	if stable {
 		kind += " with require_stable"
 	}
-	return newMismatch(kind, s.describe(key), want.offsetOrError(), got.offsetOrError(), want.code == codeNone)
+	// A topic's offsets are deleted later than the topic, and only require_stable waits for markers.
+	mayPass := want.code == codeNone && (got.code != codeNone || want.offset == noOffset || !stable && got.offset < want.offset)
+	m := newMismatch(kind, s.describe(key), want.offsetOrError(), got.offsetOrError(), mayPass)
+	if want.code != codeNone && got.offset == s.offsets[key] {
+		m.ifAbort = s.pending(func(other offsetKey) bool { return other == key })
+	}
+	return m
 }

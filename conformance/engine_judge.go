@@ -1,7 +1,6 @@
 package conformance
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,7 +33,7 @@ type attempt struct {
 	t          *T
 	generation int // of the target
 	seconds    float64
-	shown      *sequence // the failed sequence that the result tells; nil for a.t.sequence
+	hadFailed  bool // before the run was stopped
 }
 
 // begin runs the body of c. If the case cannot run, it returns nil and the result.
@@ -70,14 +69,14 @@ func (a *attempt) run(ctx context.Context, timeout time.Duration, body func(*T))
 func (s *suite) finish(ctx context.Context, a *attempt) (r Result, died bool) {
 	t, generation := a.t, a.generation
 	var lost error
-	failed := t.failed()
-	if failed {
+	if a.hadFailed = t.failed() && ctx.Err() == nil; t.failed() {
 		died, lost = s.revive(ctx, generation)
 	}
 	if !died && lost == nil {
 		s.cleanUp(ctx, t)
-		if failed && t.sequence != nil {
-			a.shown = s.shortest(ctx, a)
+		if a.hadFailed && t.sequence != nil {
+			a.t = s.shortest(ctx, a).t
+			t = a.t
 		}
 		died, lost = s.revive(ctx, generation) // also after a pass: a crash looks like a connection that was rightly closed
 	}
@@ -92,14 +91,14 @@ func (s *suite) finish(ctx context.Context, a *attempt) (r Result, died bool) {
 // resultOf returns the result of a case that has ended, and writes its trace if it failed.
 func (s *suite) resultOf(ctx context.Context, a *attempt) Result {
 	c, t := a.Case, a.t
-	if t.failed() && ctx.Err() != nil {
+	if t.failed() && ctx.Err() != nil && !a.hadFailed {
 		return s.notRun(c, "the run was stopped during the case") // the stop alone may have caused the failure
 	}
 	verdict, why := s.verdict(c, t)
 	r := s.result(c, verdict, why)
 	r.Seconds, r.Checks, r.generation = a.seconds, t.checks, a.generation
-	if shown := cmp.Or(a.shown, t.sequence); shown != nil && t.failed() {
-		r.Steps, r.NeedsRestart = shown.bugReport(), shown.restarted
+	if t.sequence != nil && t.failed() {
+		r.Steps, r.NeedsRestart = t.sequence.bugReport(), t.sequence.restarted
 	}
 	r.compareWithBaseline(s.config.Baseline)
 	if r.SetupFailed() {

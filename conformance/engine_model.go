@@ -56,7 +56,8 @@ type modelRecord struct {
 	tx     *transaction // nil outside of transactions
 }
 
-func (r modelRecord) String() string { return fmt.Sprint(r.value, "@", r.offset) }
+func (r modelRecord) isUncommitted() bool { return r.tx != nil && !r.tx.committed }
+func (r modelRecord) String() string      { return fmt.Sprint(r.value, "@", r.offset) }
 
 func (m *model) logOf(p partition) *modelLog {
 	if m.logs[p] == nil {
@@ -79,14 +80,14 @@ func (l *modelLog) end() int64 {
 	return l.records[len(l.records)-1].offset + 1
 }
 
-// firstOpen returns the offset of the first record of an open transaction at or after from, and reports whether there is one.
-func (l *modelLog) firstOpen(from int64) (offset int64, found bool) {
+// firstOpen returns the first record of an open transaction at or after from, and reports whether there is one.
+func (l *modelLog) firstOpen(from int64) (first modelRecord, found bool) {
 	for _, r := range l.records {
 		if r.offset >= from && r.tx.isOpen() {
-			return r.offset, true
+			return r, true
 		}
 	}
-	return 0, false
+	return modelRecord{}, false
 }
 
 // shown returns the records that a consumer must get from an offset on, and those that it may get, which begin with the former.
@@ -94,11 +95,11 @@ func (l *modelLog) shown(from int64, isolation int8) (must, may []modelRecord) {
 	stable, mayBlock := l.firstOpen(0)
 	limit, mustBlock := l.firstOpen(l.unblockedBelow)
 	for _, r := range l.records {
-		isHidden := r.tx != nil && !r.tx.committed || mustBlock && r.offset >= limit
+		isHidden := r.isUncommitted() || mustBlock && r.offset >= limit.offset
 		if r.offset < from || isolation == readCommitted && isHidden {
 			continue
 		}
-		if may = append(may, r); isolation == readUncommitted || !mayBlock || r.offset < stable {
+		if may = append(may, r); isolation == readUncommitted || !mayBlock || r.offset < stable.offset {
 			must = append(must, r)
 		}
 	}
@@ -134,17 +135,20 @@ func (m *model) finish(tx *transaction, commit bool) {
 
 // offset returns what OffsetFetch must return for key. stable is its RequireStable.
 func (m *model) offset(key offsetKey, stable bool) committedOffset {
-	if stable && m.isPending(func(other offsetKey) bool { return other == key }) {
+	if stable && m.pending(func(other offsetKey) bool { return other == key }) != nil {
 		return committedOffset{code: codeUnstableOffsetCommit}
 	}
 	return committedOffset{offset: m.offsets[key]}
 }
 
-// isPending reports whether an open transaction has an offset that matches.
-func (m *model) isPending(matches func(offsetKey) bool) bool {
-	return slices.ContainsFunc(m.open, func(tx *transaction) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(tx.offsets)), matches)
-	})
+// pending returns an open transaction with an offset that matches, or nil.
+func (m *model) pending(matches func(offsetKey) bool) *transaction {
+	for _, tx := range m.open {
+		if slices.ContainsFunc(slices.Collect(maps.Keys(tx.offsets)), matches) {
+			return tx
+		}
+	}
+	return nil
 }
 
 // isCommitted reports whether a committed offset matches.

@@ -34,7 +34,8 @@ type sequence struct {
 	afterword string        // follows the failure in the story
 	patience  time.Duration // for a record or an offset that the broker does not show yet
 	restarted bool
-	checked   int // the number of records and offsets that were compared
+	sawAbort  bool // the broker has aborted a transaction by itself
+	checked   int  // the number of records and offsets that were compared
 
 	topics    [2]*topic // nil until it is first created
 	deleted   [2]bool
@@ -197,10 +198,9 @@ const idempotentWriter = 2 // its index in sequence.writers
 func (s *sequence) writer(i int) *writer {
 	if s.writers[i] == nil {
 		w := &writer{name: []string{"x", "y", "i"}[i], life: life{t: s.t, model: s.model}}
+		defer s.t.markSetup(!s.restarted)()
 		if i != idempotentWriter {
-			done := s.t.markSetup(!s.restarted)
 			w.call, w.tv = s.t.lastingCall(), min(i+1, s.newestProtocol())
-			done()
 		}
 		s.writers[i] = w
 		s.start(w)
@@ -247,7 +247,7 @@ func (s *sequence) accepted(w *writer, request string, code int16, mayReject boo
 // wasAborted reports whether the broker has rightly aborted the open transaction of w, so that it refuses a commit.
 // It ends that transaction, so the caller must fail the case after false.
 func (s *sequence) wasAborted(w *writer) bool {
-	if w == nil || !w.tx.mayBeAborted() {
+	if !w.tx.mayBeAborted() {
 		return false
 	}
 	code := w.tryEnd(true)
@@ -255,6 +255,7 @@ func (s *sequence) wasAborted(w *writer) bool {
 		s.afterword = fmt.Sprintf("The transaction of %s was still open: a commit then succeeded.", w.name)
 		return false
 	}
+	s.sawAbort = true
 	s.say("The broker has aborted the transaction of %s, as it may in a restart or after a timeout.", w.name)
 	s.start(w)
 	return true

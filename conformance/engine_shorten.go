@@ -35,8 +35,12 @@ func (f *failureKinds) add(kind string) int {
 
 // kindOf returns what the failed check of a sequence has in common with those of other sequences with the same fault.
 func kindOf(c Check) string {
-	kind, _, _ := strings.Cut(c.What, placeSeparator)
-	return fmt.Sprint(c.kind(), withoutNumbers(stableText(kind)))
+	what, _, _ := strings.Cut(c.What, placeSeparator)
+	values := c.Want + ", " + c.Got
+	if list, ok := strings.CutSuffix(c.Got, "]"); ok { // of records
+		values = fmt.Sprint("only missing: ", strings.HasPrefix(c.Want, list))
+	}
+	return withoutNumbers(stableText(what + ": " + values))
 }
 
 // failure returns the first failed check of the case, and reports whether there is one.
@@ -61,7 +65,13 @@ func (s *sequence) bugReport() []string {
 // way without a restart. It returns the sequence itself if there is none.
 func (s *suite) shortest(ctx context.Context, a *attempt) *sequence {
 	failed, _ := a.t.failure()
-	if failed.Setup || s.failureKinds.add(kindOf(failed)) > shortenedPerKind {
+	if failed.Setup {
+		return a.t.sequence
+	}
+	if s.failureKinds.add(kindOf(failed)) > shortenedPerKind {
+		if !a.t.sequence.restarted {
+			a.t.sequence.afterword = "A rerun of this case alone shortens these steps."
+		}
 		return a.t.sequence
 	}
 	try := func(steps []step, patience time.Duration) *sequence {
@@ -69,7 +79,7 @@ func (s *suite) shortest(ctx context.Context, a *attempt) *sequence {
 		other.run(ctx, s.config.Timeout, func(t *T) { t.runSteps(steps, patience) })
 		c, fails := other.t.failure()
 		s.cleanUp(ctx, other.t)
-		if !fails || kindOf(c) != kindOf(failed) {
+		if !fails || kindOf(c) != kindOf(failed) || ctx.Err() != nil {
 			return nil
 		}
 		return other.t.sequence
@@ -78,8 +88,9 @@ func (s *suite) shortest(ctx context.Context, a *attempt) *sequence {
 	if try(steps, shortPatience) == nil {
 		return a.t.sequence
 	}
-	deadline := time.Now().Add(s.config.Timeout)
-	steps = shorten(steps, func(part []step) bool { return time.Now().Before(deadline) && try(part, shortPatience) != nil })
+	limit, cancel := context.WithTimeout(ctx, s.config.Timeout)
+	defer cancel()
+	steps = shorten(steps, func(part []step) bool { return limit.Err() == nil && try(part, shortPatience) != nil })
 	if confirmed := try(steps, waitTime); confirmed != nil {
 		return confirmed
 	}

@@ -17,7 +17,7 @@ var sequenceWrittenCases = []Case{
 		ID:          "sequence/written/2",
 		Title:       "a topic does not get the offset that an open transaction had for its deleted predecessor",
 		Requirement: "OffsetMetadataManager.onTopicsDeleted",
-	}, do(offsetInTxn, deleteTopic, commitTxn, writePlain)...),
+	}, do(commitOffset, offsetInTxn, deleteTopic, commitTxn, writePlain)...),
 	written(Case{
 		ID:          "sequence/written/3",
 		Title:       "OffsetFetch with require_stable returns UNSTABLE_OFFSET_COMMIT while the first offset of a new group is in a transaction",
@@ -38,7 +38,7 @@ var sequenceWrittenCases = []Case{
 		ID:          "sequence/restart/1",
 		Title:       "after a restart, an open transaction whose first records were deleted still blocks read_committed",
 		Requirement: "KIP-98, KIP-107; ProducerStateManager",
-	}, do(writeInTxn, deleteRecords, writePlain, restart)...),
+	}, do(writeInTxn, deleteRecords, writePlain, restart, commitSurvivor)...),
 	written(Case{
 		ID:          "sequence/restart/2",
 		Title:       "after a restart, a deleted group has no offsets",
@@ -58,12 +58,12 @@ var sequenceWrittenCases = []Case{
 		ID:          "sequence/restart/5",
 		Title:       "after a restart, an open transaction that wrote to a deleted topic does not block a new topic with that name",
 		Requirement: "KIP-98, KIP-516",
-	}, do(writeInTxn, deleteTopic, writePlain, restart)...),
+	}, do(writeInTxn, deleteTopic, writePlain, restart, commitSurvivor)...),
 	written(Case{
 		ID:          "sequence/restart/6",
 		Title:       "after a restart, a transaction that is still open can write to a partition that AddPartitionsToTxn has added",
 		Requirement: "KIP-98, KIP-890",
-	}, do(addToTxn, restart, writeInTxn)...),
+	}, do(addToTxn, restart, writeInTxn, commitSurvivor)...),
 	written(Case{
 		ID:          "sequence/restart/7",
 		Title:       "after a restart, records that DeleteRecords has deleted stay deleted; a crash may undo the latest deletions",
@@ -78,6 +78,14 @@ func aroundARecreation(end *action) []step {
 	}
 	return steps
 }
+
+// commitSurvivor commits, and skips a case about an open transaction if the broker has aborted that in the restart.
+var commitSurvivor = newAction(func(s *sequence, st step) {
+	if s.end(st, true); s.sawAbort {
+		s.check()
+		s.t.skipf("needs a transaction that stays open in a restart; the broker has aborted it, as it may")
+	}
+})
 
 // saveLogStart makes Kafka save the log start offsets of a broker, so that it passes with SIGKILL too. It does that once
 // a minute, in a clean stop, and when it deletes a partition. The second topic shows that it has done so.

@@ -25,7 +25,7 @@ func Markdown(w io.Writer, r conformance.Report) error {
 			if i == 0 {
 				fmt.Fprintf(&b, "\n## Differences in %s\n", a.name)
 			}
-			markdownDifference(&b, one, differences(one))
+			markdownDifference(&b, one, r.Target.Addresses)
 		}
 	}
 	b.WriteString("\n## All cases\n\n| case | rule | level | verdict |\n|---|---|---|---|\n")
@@ -67,7 +67,8 @@ func markdownAreas(b *strings.Builder, all []areaCases) {
 	}
 }
 
-func markdownDifference(b *strings.Builder, r conformance.Result, d []conformance.Check) {
+func markdownDifference(b *strings.Builder, r conformance.Result, addresses []string) {
+	d := differences(r)
 	fmt.Fprintf(b, "\n### %s %s: %s\n\n%s; %s; %s. %s\n",
 		r.Verdict, r.ID, escapeMarkdown(r.Title), escapeMarkdown(r.Requirement), r.Level, r.OracleLine(), escapeMarkdown(r.Reason))
 	if len(d) == 0 {
@@ -86,6 +87,7 @@ func markdownDifference(b *strings.Builder, r conformance.Result, d []conformanc
 	for i, sentence := range r.Steps {
 		fmt.Fprintf(b, "%d. %s\n", i+1, escapeMarkdown(sentence))
 	}
+	fmt.Fprintf(b, "\nRerun it with: %s\n", escapeMarkdown(r.Rerun(addresses)))
 }
 
 var markdownEscapes = strings.NewReplacer("\\", "\\\\", "|", "\\|", "\r", " ", "\n", " ", "<", "&lt;", ">", "&gt;", "&", "&amp;",

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -63,14 +64,16 @@ func listBug(edit func(req *kmsg.ListOffsetsRequest, p *kmsg.ListOffsetsRequestT
 	return requestBug(func(req *kmsg.ListOffsetsRequest) { edit(req, &req.Topics[0].Partitions[0]) })
 }
 
-// sequenceBugs has a bug for each kind of check of the sequences, by the text with which a case must report it.
+// sequenceBugs has a bug for each kind of check of the sequences, by a pattern for the check and its actual value.
 var sequenceBugs = map[string]struct {
 	id  string
 	bug plantedBug
 }{
 	"EndTxn: INVALID_PRODUCER_ID_MAPPING": {"sequence/written/2", refusesCommits},
-	"DeleteGroups: GROUP_ID_NOT_FOUND": {"sequence/restart/2",
-		requestBug(func(req *kmsg.DeleteGroupsRequest) { req.Groups[0] = "another" })},
+	"DeleteGroups: NON_EMPTY_GROUP": {"sequence/restart/2",
+		responseBug(func(resp *kmsg.DeleteGroupsResponse) { resp.Groups[0].ErrorCode = kerr.NonEmptyGroup.Code })},
+	"high watermark, in ./0: 0": {"sequence/written/4",
+		listBug(func(_ *kmsg.ListOffsetsRequest, p *kmsg.ListOffsetsRequestTopicPartition) { p.Timestamp = -2 })},
 	"Produce after a gap: NONE":       {"sequence/seed/1", hidesError(kerr.OutOfOrderSequenceNumber)},
 	"Produce with an old epoch: NONE": {"sequence/seed/3", hidesError(kerr.InvalidProducerEpoch)},
 	"TxnOffsetCommit with an old epoch: NONE": {"sequence/seed/2", responseBug(func(resp *kmsg.TxnOffsetCommitResponse) {
@@ -80,34 +83,36 @@ var sequenceBugs = map[string]struct {
 	})},
 	"records that the retries added: a copy": {"sequence/seed/13", forgetsProducers},
 	"base offset of a new batch: 0":          {"sequence/written/4", produceBug(func(p *kmsg.ProduceResponseTopicPartition) { p.BaseOffset = 0 })},
-	"log start offset, in a/0: 0": {"sequence/written/1",
+	"log start offset, in ./0: 0": {"sequence/written/1",
 		requestBug(func(req *kmsg.DeleteRecordsRequest) { req.Topics[0].Partitions[0].Offset = 0 })},
-	"records shown to read_uncommitted, in a/0 from offset 0: []":          {"sequence/written/4", delivering("v", 0)},
-	"records shown to read_uncommitted, in a/0 from offset 0: [v3@0 v3@0]": {"sequence/written/2", delivering("v3", 2)},
-	"records shown to read_committed, in a/0 from offset 1: [v2@1]": {"sequence/written/1",
+	`records shown to read_uncommitted.*: \[\]`:     {"sequence/written/4", delivering("v", 0)},
+	`records shown to read_uncommitted.*v1@0.*v1@0`: {"sequence/written/1", delivering("v", 2)},
+	`records shown to read_committed.*: \[v`: {"sequence/written/1",
 		requestBug(func(req *kmsg.FetchRequest) { req.IsolationLevel = 0 })},
-	"last stable offset with an open transaction, in a/0: 2": {"sequence/written/1",
+	"last stable offset with an open transaction, in ./0: 2": {"sequence/written/1",
 		listBug(func(req *kmsg.ListOffsetsRequest, _ *kmsg.ListOffsetsRequestTopicPartition) { req.IsolationLevel = 0 })},
-	"last stable offset without an open transaction, in a/0: 0": {"sequence/written/4",
+	"last stable offset without an open transaction, in ./0: 0": {"sequence/written/4",
 		listBug(func(req *kmsg.ListOffsetsRequest, p *kmsg.ListOffsetsRequestTopicPartition) {
 			if req.IsolationLevel == 1 {
 				p.Timestamp = -2 // the earliest offset
 			}
 		})},
-	"committed offset, in a/0 for the group g: -1": {"sequence/seed/1",
-		requestBug(func(req *kmsg.OffsetCommitRequest) { req.Group = "another" })},
-	"committed offset with require_stable, in a/0 for the group g: -1": {"sequence/written/3",
+	"committed offset, in .*: 1": {"sequence/restart/3",
+		requestBug(func(req *kmsg.OffsetDeleteRequest) { req.Topics[0].Partitions = nil })},
+	"committed offset with require_stable, in ./0 for the group .: -1": {"sequence/written/3",
 		requestBug(func(req *kmsg.OffsetFetchRequest) { req.RequireStable = false })},
 }
 
 func TestEachCheckOfASequenceSaysNo(t *testing.T) {
-	for text, tt := range sequenceBugs {
-		t.Run(text, func(t *testing.T) {
+	for pattern, tt := range sequenceBugs {
+		t.Run(pattern, func(t *testing.T) {
 			d := disruptedRun{always: tt.bug}
 			if strings.HasPrefix(tt.id, "sequence/restart") {
 				d.restart = crashing()
 			}
-			wantText(t, d.want(t, conformance.Fail, tt.id), "actual      "+text)
+			if text := d.want(t, conformance.Fail, tt.id); !regexp.MustCompile("actual      " + pattern).MatchString(text) {
+				t.Error(text)
+			}
 		})
 	}
 }
@@ -153,7 +158,34 @@ func TestAFailureAfterTheCrashKeepsItsRestart(t *testing.T) {
 // The broker is down until all open transactions have timed out.
 func TestASequenceAllowsAnAbortInTheRestart(t *testing.T) {
 	d := disruptedRun{timeout: time.Hour, restart: crashing(func(*brokertest.Cluster, int32) { time.Sleep(20 * time.Minute) })}
-	d.want(t, conformance.Pass, "sequence/restart/1", "sequence/restart/6", "sequence/seed/1")
+	d.want(t, conformance.Pass, seeds(4)...)
+	wantText(t, d.want(t, conformance.Skip, "sequence/restart/1", "sequence/restart/5", "sequence/restart/6"), "has aborted it")
+}
+
+// The second attempt would get the right offset. A consumer makes none, and processes its records again.
+func TestAnOldOffsetWithRequireStableFailsAtOnce(t *testing.T) {
+	isStable, hasFailed := false, false
+	bug := requestBug(func(req *kmsg.OffsetFetchRequest) { isStable = req.RequireStable }).and(
+		responseBug(func(resp *kmsg.OffsetFetchResponse) {
+			if group := resp.Groups[0]; isStable && !hasFailed && group.ErrorCode == 0 && group.Topics[0].Partitions[0].Offset > 0 {
+				group.Topics[0].Partitions[0].Offset, hasFailed = -1, true
+			}
+		}))
+	wantText(t, disruptedRun{always: bug}.want(t, conformance.Fail, "sequence/seed/1"), "committed offset with require_stable")
+}
+
+// One bug fails many seeds, and which of them are shortened depends on their timing.
+func TestAnEarlierReportKnowsAFailureWhetherOrNotItIsShortened(t *testing.T) {
+	d := disruptedRun{always: delivering("v", 2)}
+	earlier, err := d.run(t, seeds(8)...)
+	last := earlier.Results[7]
+	if err != nil || !slices.Contains(last.Steps, "A rerun of this case alone shortens these steps.") {
+		t.Fatalf("%v\n%s", err, last.Text(nil))
+	}
+	d.baseline = &earlier
+	d.want(t, conformance.ExpectedFail, last.ID)
+	d.always = delivering("v", 0)
+	d.want(t, conformance.Fail, last.ID)
 }
 
 // A transaction that can still commit was not aborted, so it excuses nothing.
@@ -165,6 +197,14 @@ func TestATransactionThatSurvivesTheRestartMustBlockReaders(t *testing.T) {
 			req.IsolationLevel = 0
 		}
 	})
+	wantText(t, d.want(t, conformance.Fail, "sequence/restart/1"), "was still open: a commit then succeeded.")
+
+	isRestarted = false // now the transaction of the other topic cannot commit, which excuses nothing in this one
+	d.always = d.always.and(requestBug(func(req *kmsg.EndTxnRequest) {
+		if req.Version == 5 {
+			req.ProducerID += 1000
+		}
+	}))
 	wantText(t, d.want(t, conformance.Fail, "sequence/restart/1"), "was still open: a commit then succeeded.")
 }
 
