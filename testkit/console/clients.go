@@ -26,16 +26,19 @@ const (
 )
 
 const (
-	// producerIdleTime is how long a producer is kept after its last request. It is longer than a request or a transaction may take.
-	producerIdleTime = 10 * time.Minute
-	// transactionTime is the transaction timeout. It is long because users read the page while a transaction is open.
-	transactionTime = 5 * time.Minute
+	// producerIdleTime is how long a producer is kept after its last request. It is longer than a transaction may take, and also
+	// limits a request that a rule holds.
+	producerIdleTime = 20 * time.Minute
+	// transactionTime is the transaction timeout. It is the most that Kafka allows by default, because users read and talk while a
+	// transaction is open.
+	transactionTime = 15 * time.Minute
 )
 
 // clients serves /api/records. It produces and consumes as applications do, over the same path to the brokers. A
 // producer is kept between requests, so that it keeps its producer ID.
 type clients struct {
 	options []kgo.Opt
+	holds   Holds
 	text    Text
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -149,7 +152,11 @@ func (c *clients) producer(kind producerKind) (*producer, error) {
 	if kind.transactional {
 		options = append(options, kgo.TransactionalID(transactionID), kgo.TransactionTimeout(transactionTime))
 	}
-	client, err := c.newClient(options...)
+	options = c.withDefaults(options)
+	if c.holds.IsHeld != nil {
+		options = append(options, kgo.Dialer(c.holds.dial))
+	}
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, err
 	}

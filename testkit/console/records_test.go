@@ -390,13 +390,13 @@ func TestAProducerThatThePageLeftIsClosed(t *testing.T) {
 			if told := sendOne(page); !strings.Contains(told, fmt.Sprintf(`"offset":%d}`, i)) {
 				t.Error(told)
 			}
-			time.Sleep(9 * time.Minute)
+			time.Sleep(19 * time.Minute)
 			if n := closed.Load(); n != i {
-				t.Errorf("%d producers are closed after 9 minutes, want %d", n, i)
+				t.Errorf("%d producers are closed after 19 minutes, want %d", n, i)
 			}
 			time.Sleep(2 * time.Minute)
 			if n := closed.Load(); n != i+1 {
-				t.Errorf("%d producers are closed after 11 minutes, want %d", n, i+1)
+				t.Errorf("%d producers are closed after 21 minutes, want %d", n, i+1)
 			}
 		}
 	})

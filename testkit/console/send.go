@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -24,7 +25,8 @@ const (
 	maxSends = 16
 	// maxSendingBytes limits the total size of their records. Further requests wait.
 	maxSendingBytes = 16 << 20
-	// deliveryTime is the delivery timeout of a record, as in Kafka's producer (delivery.timeout.ms).
+	// deliveryTime is the delivery timeout of a record, as in Kafka's producer (delivery.timeout.ms). It stands still while
+	// a request is held.
 	deliveryTime = 2 * time.Minute
 )
 
@@ -39,6 +41,8 @@ type Send struct {
 	Acks       string  `json:"acks"` // "all", "1" or "0"
 	// Transaction is "", "commit", "abort" or "open", which leaves it open.
 	Transaction string `json:"transaction"`
+	// NewTransaction begins another transaction if one was left open, and aborts that unless the broker has done so.
+	NewTransaction bool `json:"new_transaction"`
 }
 
 // A notNull is a string that cannot be null in JSON, because the caller would mean a tombstone by that.
@@ -59,9 +63,9 @@ type Sent struct {
 	Records []SentRecord `json:"records"`
 	// Transaction is "open", "committed" or "aborted"; "" without one, or if it could not be ended.
 	Transaction string `json:"transaction,omitempty"`
-	Error       string `json:"error,omitempty"` // why the transaction could not be ended
+	Error       string `json:"error,omitempty"` // why the transaction could not be ended, unless the error of a record says so
 
-	outdated bool // the client used stale metadata of a deleted topic, and a retry loses nothing
+	outdated bool // the producer must be replaced, as after the deletion of its topic, and a retry loses nothing
 }
 
 // A SentRecord has an offset or an error, and with acks=0 neither.
@@ -88,6 +92,8 @@ func (s *Send) check() error {
 		return fmt.Errorf("an idempotent producer needs acks=all: set idempotent to false to send with acks=%s", s.Acks)
 	case !s.Idempotent && s.Transaction != "":
 		return errors.New("a transaction needs an idempotent producer: set idempotent to true")
+	case s.NewTransaction && s.Transaction == "":
+		return errors.New("new_transaction requires transaction")
 	case s.Transaction != "" && s.Transaction != "commit" && s.Transaction != "abort" && s.Transaction != "open":
 		return errors.New("transaction must be commit, abort, open or empty")
 	}
@@ -145,7 +151,7 @@ func (c *clients) send(ctx context.Context, req *Send) (Sent, error) {
 		}
 		var sent Sent
 		if req.Transaction != "" {
-			sent, err = p.sendInTransaction(ctx, records, req.Transaction)
+			sent, err = p.sendInTransaction(ctx, records, req.Transaction, req.NewTransaction && !again)
 		} else {
 			sent.Records, sent.outdated = p.send(ctx, records)
 		}
@@ -172,19 +178,22 @@ func (c *clients) serveEnd(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return Sent{}, err
 		}
-		return p.sendInTransaction(ctx, nil, end)
+		return p.sendInTransaction(ctx, nil, end, false)
 	})
 }
 
 // serveSent calls send with a timeout and responds with its result as JSON, or with 409 if it fails. It responds with
 // 429 if too many sends are pending.
 func (c *clients) serveSent(w http.ResponseWriter, r *http.Request, send func(context.Context) (Sent, error)) {
-	ctx, done, err := c.begin(r, c.sending, deliveryTime)
+	ctx, done, err := c.begin(r, c.sending, producerIdleTime)
 	if err != nil {
 		fail(w, http.StatusTooManyRequests, err.Error())
 		return
 	}
 	defer done()
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	defer c.holds.afterFunc(deliveryTime, giveUp)()
 	sent, err := send(ctx)
 	if err != nil {
 		fail(w, http.StatusConflict, err.Error())
@@ -212,13 +221,19 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 		byRecord[result.Record] = result.Err
 	}
 	sent = make([]SentRecord, len(records))
-	unknown := 0
+	unknown, limit := 0, ""
 	for i, r := range records {
 		sent[i] = SentRecord{Value: shorten(r.Value), Partition: r.Partition, Offset: r.Offset}
 		if err := byRecord[r]; err != nil {
 			sent[i].Offset, sent[i].Error = -1, explain(err, r)
 			if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 				unknown++
+			}
+			if errors.Is(err, kerr.MessageTooLarge) {
+				if limit == "" {
+					limit = SizeLimit(ctx, p.client, r.Topic)
+				}
+				sent[i].Error = kerr.MessageTooLarge.Message + ": " + limit
 			}
 		} else if p.kind.acks == "0" {
 			sent[i].Offset = -1
@@ -228,13 +243,17 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 }
 
 // sendInTransaction produces records in the producer's open transaction, which it begins if necessary. end is "commit",
-// "abort", or "open" to leave the transaction open. If a record failed, it always aborts.
-func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record, end string) (sent Sent, err error) {
+// "abort", or "open" to leave the transaction open. If a record failed, it always aborts. If mustBegin is set and a transaction is
+// open, it sends nothing, and reports that the producer is outdated.
+func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record, end string, mustBegin bool) (sent Sent, err error) {
 	if err := p.txnMu.LockContext(ctx); err != nil {
 		return Sent{}, errors.New("the transaction is still waiting for the response to an earlier request: try again later")
 	}
 	defer p.txnMu.Unlock()
 	begins := !p.open
+	if mustBegin && !begins {
+		return Sent{outdated: true}, nil
+	}
 	if begins {
 		if len(records) == 0 {
 			return Sent{}, fmt.Errorf("the console has no open transaction to %s: it may have timed out", end)
@@ -257,12 +276,30 @@ func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record,
 	p.open = false
 	if err := p.client.EndTransaction(ctx, kgo.TransactionEndTry(end == "commit")); err != nil {
 		p.drop() // the next producer gets a new epoch, which aborts this transaction
-		sent.Transaction, sent.Error = "", fmt.Sprintf("the broker did not %s the transaction: %s", end, explain(err, nil))
+		sent.Transaction = ""
+		isExplained := slices.ContainsFunc(sent.Records, func(r SentRecord) bool { return strings.HasSuffix(r.Error, fencedAdvice) })
+		if !isExplained {
+			sent.Error = fmt.Sprintf("the broker did not %s the transaction: %s", end, explain(err, nil))
+		}
 		return sent, nil
 	}
 	sent.Transaction = map[string]string{"commit": "committed", "abort": "aborted"}[end]
 	return sent, nil
 }
+
+// SizeLimit describes the limit of a topic that has rejected a batch with MESSAGE_TOO_LARGE.
+func SizeLimit(ctx context.Context, client *kgo.Client, topic string) string {
+	const name = "max.message.bytes"
+	described, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, topic)
+	if err == nil && len(described) == 1 {
+		if i := slices.IndexFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == name }); i >= 0 {
+			return fmt.Sprintf("topic %s takes at most %s bytes in one batch (%s)", topic, described[0].Configs[i].MaybeValue(), name)
+		}
+	}
+	return fmt.Sprintf("topic %s takes no batch larger than its %s, which cannot be read", topic, name)
+}
+
+const fencedAdvice = "The transaction timed out, or a newer producer has taken its place. Send again to start another"
 
 // explain returns a message for the user about a produce or transaction error, with advice where possible. r is the
 // failed record, or nil.
@@ -271,7 +308,7 @@ func explain(err error, r *kgo.Record) string {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):
 		return "no response arrived in time, so the client gave up. The broker may have stored the record all the same"
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.InvalidTxnState), errors.Is(err, kerr.InvalidProducerIDMapping):
-		return fmt.Sprintf("%v The transaction timed out, or a newer producer has taken its place. Send again to start another", err)
+		return fmt.Sprintf("%v %s", err, fencedAdvice)
 	case r != nil && errors.Is(err, kerr.UnknownTopicID):
 		return fmt.Sprintf("topic %s was deleted after the producer had begun to use it. Send again", r.Topic)
 	case r != nil && strings.HasPrefix(err.Error(), "invalid record partitioning choice"):

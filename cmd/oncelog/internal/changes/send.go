@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 const maxHeaders = 1000
@@ -126,6 +128,9 @@ func produce(ctx context.Context, client *kgo.Client, record *kgo.Record) error 
 	case err := <-done:
 		if errors.Is(err, kerr.InvalidRecord) && record.Key == nil {
 			return fmt.Errorf("a compacted topic accepts only records with a key: %w", err)
+		}
+		if errors.Is(err, kerr.MessageTooLarge) {
+			return fmt.Errorf("%s: %s", kerr.MessageTooLarge.Message, console.SizeLimit(ctx, client, record.Topic))
 		}
 		return topicError("send to", record.Topic, err, "")
 	case <-ctx.Done():

@@ -12,8 +12,14 @@ import (
 	"github.com/oncelog/oncelog/internal/lazy"
 )
 
-// runName matches the names that Stage.name returns for a scene, with its number and the suffix of its run.
-var runName = lazy.Regexp(`^` + prefix + `.+-\d+-[0-9a-f]{4}(-.+)?$`)
+// runName matches the names that Stage.name returns for a scene: the demo's name, the scene's number and the suffix of its run.
+var runName = lazy.Regexp(`^` + prefix + `(.+?)-\d+-[0-9a-f]{4}(-.+)?$`)
+
+// isOfDemo reports whether one of the demos gives such a name to a topic or a group.
+func isOfDemo(name string) bool {
+	parts := runName().FindStringSubmatch(name)
+	return parts != nil && slices.ContainsFunc(All(), func(d Demo) bool { return d.Name == parts[1] })
+}
 
 // A Topic is a topic with its id, which tells it from a later one of the same name.
 type Topic struct {
@@ -69,7 +75,7 @@ func (c Cleaner) List(ctx context.Context, lessons []Topic) (Leftovers, error) {
 		return left, fmt.Errorf("list the groups of demos: %w", err)
 	}
 	isLeft := func(name string) bool {
-		return runName().MatchString(name) || slices.Contains(lessons, Topic{name, topics[name].ID.String()})
+		return isOfDemo(name) || slices.Contains(lessons, Topic{name, topics[name].ID.String()})
 	}
 	for _, t := range topics.Sorted() {
 		if isLeft(t.Topic) {

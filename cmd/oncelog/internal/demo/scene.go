@@ -33,7 +33,6 @@ type Plan struct {
 	Dirty         Count  // aborted records that have an effect
 	Effect        string // the effect of processing a record, such as "charged"; if empty, only the log is checked
 
-	Topic      string            // prefix of the topic's name; if empty, the demo's name
 	Partitions int32             // 0 means one
 	Replicas   int16             // 0 means the brokers' default
 	On         []int32           // the brokers for the replicas of its one partition; if nil, the cluster chooses

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -233,7 +232,7 @@ func (s *Stage) Play(ctx context.Context, plans ...Plan) error {
 
 func (s *Stage) play(ctx context.Context, plan *Plan) error {
 	sc := &Scene{stage: s, ctx: ctx, plan: plan, ledger: newLedger(), working: new(sync.WaitGroup), brokerFaults: map[int32]proxy.End{}}
-	what := fmt.Sprintf("%s-%d", cmp.Or(plan.Topic, s.demo.Name), len(s.scenes)+1)
+	what := fmt.Sprintf("%s-%d", s.demo.Name, len(s.scenes)+1)
 	sc.Topic, sc.Group = s.name(what), s.name(what)
 	code, err := s.demo.sourceOf(plan)
 	if err != nil {
