@@ -52,6 +52,8 @@ type Config struct {
 	// Records holds the connection options, such as a proxy's address, for the clients with which /api/records produces
 	// and consumes. If it is nil, that route is unavailable.
 	Records []kgo.Opt
+	// Holds lets the producers of Records wait for the user. It is the zero value without faults.
+	Holds Holds
 	// Text decodes keys and values that have a schema. If it is nil, they are shown unchanged.
 	Text Text
 	// Deserialize decodes keys and values for /api/find and /api/record. It is nil if there is no schema registry.
@@ -152,6 +154,7 @@ func New(cfg Config) *Server {
 	var records http.Handler
 	if cfg.Records != nil {
 		s.clients = newClients(cfg.Records, s.cfg.Text)
+		s.clients.holds = cfg.Holds
 		records = s.clients.handler()
 	}
 	for _, path := range []string{"/api/records", "/api/records/", "/api/topics"} {
