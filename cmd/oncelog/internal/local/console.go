@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/demo"
@@ -46,6 +47,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	if c.proxy != nil {
 		config.Faults, breaks = c.proxy.Handler(), c.Brokers
 		config.RulesVersion = c.rulesVersion
+		config.Holds = console.Holds{IsHeld: c.isHeld, Dial: c.Access.Dial}
 		if c.IsStrict() {
 			config.Faults = c.withReadyCoordinators(config.Faults)
 		}
@@ -104,6 +106,16 @@ func (c *Cluster) rulesVersion() string {
 	return version.String()
 }
 
+// isHeld implements console.Holds.IsHeld. A rule with for= stands for a slow network, so a client may time out on it.
+func (c *Cluster) isHeld(client string) bool {
+	isWaiting := func(h fault.Hit) bool {
+		return h.Act == fault.Hold && h.Rule.For == 0 && h.Ended.IsZero() && h.Event.ClientID == client
+	}
+	return slices.ContainsFunc(c.rules.List(), func(r fault.Standing) bool {
+		return r.Lasting > 0 && slices.ContainsFunc(c.rules.Hits(r.ID), isWaiting)
+	})
+}
+
 // allHealthy reports whether no broker is down, paused or isolated.
 func (c *Cluster) allHealthy() bool {
 	for _, n := range c.Nodes {
@@ -123,9 +135,13 @@ type inside struct {
 var _ console.Inside = inside{}
 
 // State returns the state of a broker. One that cannot start because it reaches no other counts as
-// isolated, since that is the fault to end.
+// isolated, since that is the fault to end. One in this process is up unless it has a fault, however late it responds.
 func (i inside) State(node int32) string {
-	if process, _ := i.Process(node); process != Starting || len(i.Nodes()) == 1 {
+	process, _ := i.Process(node)
+	if _, isHere := i.Brokers.(Here); isHere && process == Running {
+		return cmp.Or(i.Brokers.State(node), "up")
+	}
+	if process != Starting || len(i.Nodes()) == 1 {
 		return i.Brokers.State(node)
 	}
 	links := i.Links()
