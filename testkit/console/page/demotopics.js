@@ -3,10 +3,18 @@ import { lessons } from './lessons.js'
 
 const made = /^oncelog-demo-(.+?)-(\d+)-([0-9a-f]{4})(?:-(.+))?$/
 
+let demos = null // their names, once they are known
+
+// knowDemos takes the server's list of demos. From then on, a name that only resembles theirs is the user's.
+export function knowDemos(all) {
+  demos = all.map(demo => demo.name)
+  makers.clear()
+}
+
 // demoOf returns the run, scene and part encoded in a name, or null if no demo created it.
 export function demoOf(name) {
   const [, demo, scene, run, part] = made.exec(name ?? '') ?? []
-  return demo ? { run: `${demo} ${run}`, scene: Number(scene), part: part ?? '' } : null
+  return demo && (demos?.includes(demo) ?? true) ? { run: `${demo} ${run}`, scene: Number(scene), part: part ?? '' } : null
 }
 
 // topicOf returns the name of the topic of a lesson's nth run, which is also the group of its consumers.

@@ -1,6 +1,7 @@
 // Keeps the page's state current: it loads a snapshot, and then applies events to it.
 import { isUserTopic } from './demotopics.js'
 import { showsRecords } from './records/address.js'
+import { noteRun } from './restart.js'
 import { ask, listen as listenTo } from './server.js'
 
 // refreshAfter is the delay in ms between an event and the request for the next snapshot. Events show changes immediately; a snapshot
@@ -35,6 +36,7 @@ export async function follow(store, rulesChanged) {
     try {
       store.snapshot(await ask('GET', 'api/state'))
       store.connected(true)
+      noteRun(store.live)
       listenIfSeen()
       countSoon()
     } catch (error) {

@@ -148,10 +148,11 @@ const chooseEnd = (f, end) => f.form.transaction !== end && `choose Transaction 
 const noTransaction = 'Your last record is in no transaction.'
 
 /** @type {Hint} */
-export function openTransaction(f) {
+export function openTransaction(/** @type {Facts & { endedByUser?: boolean }} */ f) {
   if (f.foreignTransaction) return advise('Your transaction from before this lesson is still open.', 'press *Commit* or *Abort*')
   if (f.open.length > 0 || f.stored.length === 0) return false
-  return advise(f.last?.transaction === '' ? noTransaction : 'Your transaction has ended.', chooseEnd(f, 'open'), press('Send'))
+  const how = f.outcome === 'abort' && !f.endedByUser ? ': the broker has aborted it, as it does after a timeout' : ''
+  return advise(f.last?.transaction === '' ? noTransaction : `Your transaction has ended${how}.`, chooseEnd(f, 'open'), press('Send'))
 }
 
 /** @type {Hint} */

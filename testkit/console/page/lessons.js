@@ -1,7 +1,7 @@
 // The lessons of the course, in teaching order. Each step has an instruction, and done checks the facts from facts.js for whether it
 // was carried out. In texts, *stars* mark buttons and fields of the page, and `backticks` mark what the user types.
 import * as hints from './hints.js'
-import { partitionName } from './words.js'
+import { list, partitionName } from './words.js'
 
 // shows lists the panels that a lesson needs beside the logs, and the fields of the form. about selects the marks and numbers of
 // its picture, as in the scene of a demo. limits has the exceptions for libraries and protocols, which a link at the end opens.
@@ -76,7 +76,7 @@ export const lessons = [{
   steps: [{
     do: 'Switch *Idempotent* off. Click *Lose its response*, and press *Send*.',
     done: f => Boolean(retried(f, false)),
-    then: f => `Your record is stored at offset ${retried(f, false).first}, and again at offset ${retried(f, false).offset}.`,
+    then: f => `Your record is stored at offset ${retried(f, false).first}, and again at ${copiesOf(f, retried(f, false))}.`,
     hint: hints.loseResponse(false),
   }],
   insight: 'A producer that retries until it gets an acknowledgment loses nothing on the way, but can cause duplicates. ' +
@@ -239,6 +239,12 @@ function readsAlone(f) {
 
 // retried returns the send whose response was lost, if there is one with this setting.
 const retried = (f, idempotent) => f.sent.findLast(s => s.answerLost && s.idempotent === idempotent)
+
+// copiesOf names the offsets at which the retries of a send have stored its record.
+function copiesOf(f, { first, offset }) {
+  const all = f.stored.map(e => e.offset).filter(at => first < at && at <= offset)
+  return `${all.length > 1 ? 'offsets' : 'offset'} ${list(all)}`
+}
 
 // moved returns the share group events with the given action.
 const moved = (f, action) => f.deliveries.filter(e => e.action === action)

@@ -24,6 +24,7 @@ import { views } from './panels/views.js'
 import { held, wire } from './panels/wire.js'
 import { announce } from './announce.js'
 import { hasLocks } from './deliveries.js'
+import { knowDemos } from './demotopics.js'
 import { linked, remember } from './link.js'
 import * as player from './player.js'
 import { press } from './press.js'
@@ -117,7 +118,7 @@ function drawPanels(view) {
   const when = byId('when')
   if (when) when.value = store.at ?? when.max
   show(byId('faults'), faults(view, page))
-  show(byId('held'), held(view))
+  show(byId('held'), held(view, page.rules))
   show(byId('offered'), offered(view, page.offered))
   show(byId('test'), copied.draw())
   show(byId('welcome'), welcome(view, page))
@@ -224,7 +225,7 @@ addEventListener('hashchange', () => {
   if (showsRecords()) {
     page.lesson = ''
     drawAroundRecords()
-    return attempt(() => course.open(page, store)) // this stops the consumers of a lesson
+    return attempt(() => course.open(page, store))
   }
   const { topic, faults, lesson, only, record } = linked(location)
   Object.assign(page, { topic, offered: faults, lesson, only, sought: parseRecord(record) })
@@ -255,6 +256,11 @@ function forget(topic) {
   followRules()
 }
 
+async function loadDemos() {
+  page.demos = await ask('GET', 'api/demos')
+  if (!store.live.saved) knowDemos(page.demos) // a saved session lists only its own demo
+}
+
 let started = false
 
 // startLogs starts following the cluster. It is called when the start or the view of logs is first shown.
@@ -266,7 +272,7 @@ async function startLogs() {
     store.seek(store.finding.event || null)
   }
   await followRules()
-  if (!store.live.read_only || store.live.saved) await attempt(async () => { page.demos = await ask('GET', 'api/demos') })
+  if (!store.live.read_only || store.live.saved) await attempt(loadDemos)
   if (page.lesson) await attempt(() => course.open(page, store))
   page.ready = true
   store.changed()

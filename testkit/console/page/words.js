@@ -59,4 +59,4 @@ export function waits(group) {
 }
 
 // list joins names: "a, b and c".
-const list = names => names.length > 1 ? `${names.slice(0, -1).join(', ')} and ${names.at(-1)}` : names[0]
+export const list = names => names.length > 1 ? `${names.slice(0, -1).join(', ')} and ${names.at(-1)}` : names[0]

@@ -118,8 +118,10 @@ function replica(p, node, many) {
   if (!there) return row(h('span', { class: 'soft' }, 'no replica here'))
   if (leads) return row(many && h('span', { class: 'soft' }, node.state === 'up' ? `leader, epoch ${p.leader_epoch}` : 'was the leader'))
   if (node.state === 'down') return row(h('span', { class: 'soft' }, 'not running'))
+  if (node.state !== 'up' && lag === 0) return row(h('span', { class: 'soft' }, 'not copying'))
   if (end < 0) return row(h('span', { class: 'soft' }, p.isr.includes(node.id) ? 'in sync' : 'behind'))
-  return row(bar(lag), h('span', { class: lag === 0 ? 'soft' : 'note' }, lag > 0 ? `${lag} behind` : lag < 0 ? `${-lag} only here` : 'in sync'))
+  const level = p.isr.includes(node.id) ? 'in sync' : 'caught up'
+  return row(bar(lag), h('span', { class: lag === 0 ? 'soft' : 'note' }, lag > 0 ? `${lag} behind` : lag < 0 ? `${-lag} only here` : level))
 }
 
 const barWidth = 28, half = 4 // half is the lag at which the bar is half empty

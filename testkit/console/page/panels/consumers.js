@@ -19,19 +19,16 @@ export const actions = {
     const at = running.findIndex(c => c.client === name)
     if (at < 0) return // its button stays until the next redraw
     const [one] = running.splice(at, 1)
-    one.source.close()
+    one.stop('Stopped.')
     for (const other of running) other.outlived = true
   },
 }
 
 // stopAll makes all consumers leave their groups.
 export function stopAll() {
-  for (const one of running.splice(0)) one.source.close()
+  for (const one of running.splice(0)) one.stop('Stopped.')
   started = 0
 }
-
-// A hidden page releases its connections, so that a visible one can use them.
-document.addEventListener('visibilitychange', () => { if (document.hidden) stopAll() })
 
 export const button = (act, arg, text, more) =>
   h('button', { type: 'button', 'data-do': act, 'data-arg': arg, 'data-key': text, ...more }, text)

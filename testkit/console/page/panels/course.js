@@ -23,36 +23,61 @@ const pages = [...lessons, ending]
 const longestName = 18 // characters of a record on an arrow
 
 const finished = new Set() // the lessons that this page has seen done; the browser may forbid storage
-// current has the open lesson, its topic once that exists, its number of completed steps, and the feedback for the last one, with
+// latest has the lesson that was opened last, its topic once that exists, its number of completed steps, and the feedback for the last one, with
 // the changes until then and whether a hint has hidden it. after is the number of the last event before the lesson.
-let current = null
+let latest = null
+let current = null // latest, unless the user is visiting another view
+let formUser = null // the run whose choices the form has
 let unread = null // true until the title of a new lesson has the focus; null before the first lesson
 
 export const actions = {
   ...consuming,
   ...working,
   ...processing,
-  beginAgain(_, page, store) { open(page, store) },
-  // clean deletes the topics of demos and lessons, except that of the open lesson.
-  clean: () => askToClean(current?.topic),
+  beginAgain(_, page, store) {
+    close()
+    open(page, store)
+  },
+  leaveCourse: close,
+  // clean deletes the topics of demos and lessons, except that of a lesson that is shown or has consumers.
+  clean: () => askToClean((running.length > 0 ? latest : current)?.topic),
 }
 
-// open starts the lesson that the page's address names, or closes the open one.
+// open shows the lesson that the page's address names. Without one, the latest lesson and its consumers wait for the user's return.
 export function open(page, store) {
-  stopAll()
   const lesson = page.lesson && (pages.find(l => l.id === page.lesson) ?? next())
   if (unread === null) follow(page, store)
   unread = Boolean(lesson)
-  current = lesson ? { lesson, topic: '', isCreating: false, error: '', step: 0, said: '', changes: 0, wasHinted: false, after: 0 } : null
+  if (lesson && lesson !== latest?.lesson) begin(lesson)
+  current = lesson ? latest : null
   if (!lesson) return
-  forget()
-  crashes.length = 0
   if (page.lesson !== lesson.id) remember('lesson', lesson.id) // #lesson=next depends on the user's progress
-  page.topic = freeTopic(lesson, store)
+  page.topic = current.topic || freeTopic(lesson, store)
   page.chosen = null
   store.seek(null)
   scrollTo(0, 0)
+  lendForm(store)
+}
+
+function begin(lesson) {
+  close()
+  forget()
+  crashes.length = 0
+  latest = { lesson, topic: '', isCreating: false, error: '', step: 0, said: '', changes: 0, wasHinted: false, after: 0 }
+}
+
+// close ends the latest lesson.
+function close() {
+  stopAll()
+  latest = null
+}
+
+// lendForm resets the form if it has the choices of another lesson, or of none. They can be in fields that are hidden now.
+function lendForm(store) {
+  if (formUser === current) return
+  formUser = current
   document.querySelector('#sending form')?.reset()
+  store.changed()
 }
 
 // follow registers the course's listeners.
@@ -64,13 +89,13 @@ function follow(page, store) {
   store.onEnd(end)
 }
 
-// end stops the open lesson if one of its topics was deleted. topic is '' after a restart or a reset.
+// end stops the latest lesson if one of its topics was deleted. topic is '' after a restart or a reset.
 function end(topic) {
-  if (!current?.topic || !['', current.topic, resultsOf(current.topic)].includes(topic)) return
+  if (!latest?.topic || !['', latest.topic, resultsOf(latest.topic)].includes(topic)) return
   stopAll()
   forget()
   const cause = topic ? `The topic \`${topic}\` was deleted` : 'The brokers were restarted or reset'
-  Object.assign(current, { topic: '', said: '', error: `${cause}, so this lesson has ended. Press *Begin again*.` })
+  Object.assign(latest, { topic: '', said: '', error: `${cause}, so this lesson has ended. Press *Begin again*.` })
 }
 
 // prepare creates the topics of the open lesson, as soon as the page knows that all brokers are up.
@@ -102,7 +127,9 @@ function focused() {
 // doneLessons returns the ids of the lessons that are done, in this tab or in another one.
 const doneLessons = () => [...new Set([...kept().done, ...finished])]
 
-const next = () => lessons.find(l => !doneLessons().includes(l.id)) ?? lessons[0]
+// next returns the lesson that the user has not finished, or else the first one that is not done.
+const next = () =>
+  latest?.step < latest?.lesson.steps?.length ? latest.lesson : lessons.find(l => !doneLessons().includes(l.id)) ?? lessons[0]
 
 // arrange sets the classes and attributes of body that select the panels of a lesson.
 export function arrange(body, page, store) {
@@ -139,6 +166,7 @@ function noteOn(view, b) {
 }
 
 export function draw(view, page) {
+  lendForm(view.store)
   if (!current) return null
   if (current.lesson === ending) return repairs(view, page)
   const { lesson } = current, lacks = lack(lesson, view.store.live), number = lessons.indexOf(lesson) + 1
@@ -240,7 +268,7 @@ function onward(lesson, page, done) {
     Boolean(current.error) && h('button', { type: 'button', class: 'main', 'data-do': 'beginAgain', 'data-key': 'again' }, 'Begin again'),
     !page.only && following && h('a', { class: done ? 'button main' : 'button', href: `#lesson=${following.id}`, 'data-key': 'next' }, done ? `Next: ${following.name}` : 'Skip'),
     page.demos.some(d => d.name === lesson.demo) && h('button', { type: 'button', 'data-do': 'demo', 'data-arg': lesson.demo, 'data-key': 'demo', title: 'A demo shows it step by step. Close it to come back.' }, 'See it in slow motion'),
-    !page.only && h('a', { href: '#', 'data-key': 'leave' }, 'Leave the course'),
+    !page.only && h('a', { href: '#', 'data-do': 'leaveCourse', 'data-key': 'leave' }, 'Leave the course'),
   ]
 }
 
@@ -252,7 +280,7 @@ const contents = lesson => h('nav', { 'aria-label': 'Lessons' }, h('ol', {}, pag
 
 // invitation returns what the course is or how far the user has come, and the link to start or continue it.
 export function invitation() {
-  const done = doneLessons().length, continues = done > 0 && done < lessons.length
+  const done = doneLessons().length, continues = (done > 0 || latest?.step > 0) && done < lessons.length
   return [
     h('p', {}, done > 0 ? `You have done ${done} of ${plural(lessons.length, 'lesson')}.`
       : `Learn how records are lost and duplicated, and what prevents it. The ${lessons.length} lessons take about 30 minutes.`),

@@ -51,12 +51,12 @@ const withCode = text => text.split('`').map((part, i) => (i % 2 ? h('code', {},
  */
 export function failure(run) {
   const { what = '', stopped = false } = run.failure ?? {}
-  const cause = /deadline exceeded|timed out/.test(what)
+  const cause = /deadline exceeded|timed out|NOT_ENOUGH_REPLICAS/.test(what)
     ? 'The brokers did not respond in time, so this run shows nothing. Is this computer busy with something else?'
     : 'A step of the demo has failed, so this run shows nothing.'
   return [
     'The demo did not come to its end',
-    h('p', { 'data-failure': true }, stopped ? what : [cause, h('span', { class: 'soft' }, what)]),
+    h('p', { 'data-failure': true }, stopped ? what : [cause, what.split('\n').map(line => [' ', h('span', { class: 'soft' }, line)])]),
     h('p', {}, h('button', { type: 'button', class: 'main', 'data-do': 'again' }, 'Run it again')),
   ]
 }

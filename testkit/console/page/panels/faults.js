@@ -28,8 +28,8 @@ const buttons = topic => [
   { title: 'Clock', actions: [['+60 s', 'clock by=60s', 'The broker’s clock jumps forward by a minute, so timeouts expire.']] },
 ]
 
-// stepping is the rule of step mode.
-const stepping = 'hold api=Produce,InitProducerId,AddPartitionsToTxn,EndTxn,TxnOffsetCommit times=all'
+// stepping is the rule of step mode, as the server lists it.
+const stepping = 'hold api=Produce,InitProducerID,AddPartitionsToTxn,EndTxn,TxnOffsetCommit times=all'
 
 export const actions = {
   fault(rule, page) { return actions.inject(fill(rule), page) },
@@ -108,7 +108,7 @@ function sentence(r) {
 // isOfOtherLesson reports whether a lesson is open, and a rule is for the topic of an earlier one.
 const isOfOtherLesson = (view, r) => Boolean(view.scene) && view.isOld(/ topic=(\S+)/.exec(r.rule)?.[1])
 
-const isStep = r => r.rule.startsWith('hold ')
+const isStep = r => r.rule === stepping
 
 // spent reports whether a rule has reached its number of hits.
 function spent(r) {

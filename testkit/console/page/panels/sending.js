@@ -5,6 +5,7 @@ import { isOpenOnPage, isPending, isSending } from '../facts.js'
 import { release } from '../press.js'
 import { ask, read } from '../server.js'
 import { partitionName, plural, range } from '../words.js'
+import { most, running } from './consumers.js'
 
 const maxAnswers = 3, maxKept = 6, maxCount = 100
 const eventTime = 5000 // milliseconds for which a lesson waits for the events of a send that has its result
@@ -34,8 +35,10 @@ export const actions = {
     mustWait = Boolean(page.lesson)
     if (history.state?.sentTo !== topic) history.replaceState({ sentTo: topic }, '') // for firstTopic after a reload
     const { partition, key, idempotent, acks, transaction } = choices()
+    // A producer learns only from a rejection that the broker has aborted its transaction. A lesson spares the learner that.
+    const isNew = Boolean(page.lesson && transaction) && !openTransaction(store.live)
     await post(store, 'api/records', count > 1 ? plural(count, 'record') : 'Record', {
-      topic, partition, key, value, count, idempotent, acks, transaction,
+      topic, partition, key, value, count, idempotent, acks, transaction, new_transaction: isNew,
     })
   },
   async endTransaction(end, page, store) {
@@ -51,14 +54,10 @@ export const actions = {
   closeReader() { reader = null },
 }
 
-// A browser has few connections to a server, so a hidden page stops reading.
-document.addEventListener('visibilitychange', () => { if (document.hidden) stop() })
+// Another tab needs two of the browser's six connections to the server.
+document.addEventListener('visibilitychange', () => { if (document.hidden && running.length >= most) stop() })
 
-function stop() {
-  if (!reader || reader.ended) return
-  reader.source.close()
-  reader.ended = 'Stopped.'
-}
+function stop() { reader?.stop('Stopped.') }
 
 // forget drops the responses and the consumer, which belong to an earlier lesson.
 export function forget() {

@@ -60,10 +60,10 @@ const often = (n, least) => n >= least ? ` ${n}×` : ''
 
 function shortly(view, group, f) {
   if (f.state === 'acquired') return `${holder(view, group, f)} ${secondsLeft(view, f)} s${often(f.deliveries, 2)}`
-  if (f.state === 'acknowledged') return `✓ accepted${often(f.deliveries, 2)}`
+  if (f.state === 'acknowledged') return '✓ accepted'
   if (f.state === 'archiving') return 'dead letter pending'
   if (f.letter) return wentTo(f) ? `→ ${short(wentTo(f), longestName)}` : 'dead letter lost'
-  if (f.state === 'archived') return f.deliveries > 0 ? `given up${often(f.deliveries, 2)}` : 'skipped'
+  if (f.state === 'archived') return f.deliveries > 0 ? 'given up' : 'skipped'
   if (f.state === 'available') return `available${often(f.deliveries, 1)}`
   return { before: 'not read', unknown: '' }[f.state] ?? 'done'
 }

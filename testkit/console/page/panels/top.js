@@ -9,7 +9,7 @@ import { endButton, stateOf } from './cluster.js'
 // unusable.
 export function status(view) {
   const { state, store } = view
-  if (store.lost) return h('span', { class: 'bad' }, `✕ The server does not respond: ${store.lost}`)
+  if (store.lost) return h('span', { class: 'bad' }, `✕ ${store.lost}`)
   if (!store.loaded) return h('span', { class: 'soft' }, 'Connecting…')
   const brokers = brokersUp(state.nodes), broker = bootstrap(state), inTab = reach(store) === 'tab'
   return [

@@ -35,8 +35,10 @@ const howTo = view => ({
 })
 
 function one(view, t) {
-  const newest = kind => view.events.findLast(e => e.kind === kind && e.txid === t.id)
-  const refused = newest('refused'), fence = newest('fence')
+  const own = view.events.filter(e => e.txid === t.id)
+  const last = own.findLast(e => e.kind === 'refused' || e.kind === 'transaction' && e.state === 'Ongoing')
+  const refused = last?.kind === 'refused' && last // a rejection belongs to the transaction that began before it
+  const fence = own.findLast(e => e.kind === 'fence' && e.n < refused.n)
   return h('div', { class: 'transaction', 'data-key': t.id, 'data-txid': t.id, 'data-state': t.state },
     h('h3', {}, t.id, ' ', h('span', { class: `chip ${look(t.pid, t.epoch)}` }, t.pid), h('span', { class: 'soft' }, ` epoch ${t.epoch}, coordinator ${t.coordinator}`), timer(view, t)),
     machine(t),

@@ -3,6 +3,7 @@
 // The labels stand above their arrows, between the clients and the brokers. The arrow of a lost message breaks off.
 import { h, s, widthOf } from '../dom.js'
 import { bold, canvas, lineHeight, textSize, vertical } from '../drawing.js'
+import { exchangesOf } from '../exchanges.js'
 import { requestOf, responseOf } from '../labels.js'
 import { rowsOf } from '../timeline.js'
 import { as, clock, shortName } from '../words.js'
@@ -279,16 +280,20 @@ function arrow(layout, name, { from, to, y, fate }) {
 }
 
 /**
- * held lists the requests that are held until the user releases them.
+ * held lists the requests that are held until the user releases them, whichever topic is chosen. A rule releases its oldest one.
  * @param {View} view
+ * @param {{ id: string, rule: string }[]} rules those of the page; a demo has its own
  */
-export function held(view) {
+export function held(view, rules) {
   /** @type {(Row & { events: Event[] })[]} */
-  const all = view.exchanges()
-  return all
-    .filter(x => x.held && x.events.some(e => e.state === 'hold'))
-    .map(x => {
-      const where = ` from ${x.client} waits on its way to broker ${x.node}. The broker has not seen it. `
-      return h('p', { 'data-key': x.key }, h('b', {}, requestOf(view, x)), where, h('b', {}, 'Next'), ' lets it go on.')
-    })
+  const all = exchangesOf(view.events)
+  const ruleOf = (/** @type {{ events: Event[] }} */ x) => x.events.find(e => e.state === 'hold')?.rule
+  const waiting = all.filter(x => x.held && ruleOf(x))
+  return waiting.map(x => {
+    const where = ` from ${x.client} waits on its way to broker ${x.node}. The broker has not seen it. `
+    const next = h('button', { type: 'button', 'data-do': 'next', 'data-arg': ruleOf(x) }, 'Next')
+    const isOwn = rules.some(r => r.id === ruleOf(x) && r.rule.startsWith('hold '))
+    const isNext = isOwn && x === waiting.find(other => ruleOf(other) === ruleOf(x))
+    return h('p', { 'data-key': x.key }, h('b', {}, requestOf(view, x)), where, isNext && [next, ' lets it go on.'])
+  })
 }

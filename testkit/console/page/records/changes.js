@@ -63,10 +63,14 @@ function createTopic() {
   openDialog({ title: 'New topic', fields, action: 'Create', submit })
 }
 
+// hasRecords reports whether a fixture has more than topics and their settings.
+const hasRecords = fixture => fixture.trim().split('\n').some(line => 'offset' in JSON.parse(line))
+
 async function copyAsFixture(records, ...remarks) {
   if (records.length === 0) throw new Error('The table has no records.')
   const places = records.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
   const [{ fixture, notes }, live] = await Promise.all([ask('POST', 'api/fixture', { records: places }), ask('GET', 'api/state')])
+  if (!hasRecords(fixture)) throw new Error(`There is nothing to copy. ${notes.join('. ')}.`)
   const registry = /^{"topic":"_schemas"/m.test(fixture) ? ' --schema-registry' : ''
   const text = make(h('textarea', { rows: 10, readonly: true, class: 'mono', wrap: 'off' }))
   text.value = fixture
@@ -83,6 +87,7 @@ async function copyAsFixture(records, ...remarks) {
   const fields = [
     paragraph({}, 'Another broker can start from this file: ',
       h('code', {}, `${program({ live })} dev --port 0${registry} --fixture fixture.jsonl`)),
+    paragraph({}, 'There, the records get new offsets from 0, and their timestamps all move so that the newest record is from now.'),
     ...[...remarks, ...notes].map(note => paragraph({ class: 'note' }, note)), labeled('Fixture', text), row(download),
   ]
   openDialog({ title: 'Copy as fixture', fields, action: 'Copy', submit }).addEventListener('close', () => URL.revokeObjectURL(file))

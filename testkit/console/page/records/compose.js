@@ -57,8 +57,9 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
   if (!topics.some(one => one.name === first)) throw new Error(`The console cannot send to ${first}.`)
   if (record?.more_headers || record?.headers?.length > maxHeaders) throw new Error(`The console sends at most ${maxHeaders} headers.`)
   const topic = choice(topics.map(one => [one.name, one.name]), first)
-  const key = partEditor('Key', record && (record.key ?? null), subjects, first)
-  const value = partEditor('Value', record && (record.value ?? null), subjects, first)
+  const home = isDeadLetter ? undefined : record?.topic
+  const key = partEditor('Key', record && (record.key ?? null), subjects, home)
+  const value = partEditor('Value', record && (record.value ?? null), subjects, home)
   const partition = partitionField(() => topics.find(one => one.name === topic.value), key, record ? [record, originalOf(record)] : [])
   const headers = headersEditor(record?.headers ?? [])
   const failures = isDeadLetter ? record.headers?.filter(header => describesFailure(header.key)).length : 0
@@ -84,6 +85,7 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
     if (!dialog.open) return '' // it was canceled during the search for the key
     const stored = await ask('POST', 'api/record', { ...content, partition: chosen.partition })
     refresh()
+    dispatchEvent(new Event('recordsent')) // for the history of the opened record
     return [
       `Sent to ${stored.topic}, partition ${stored.partition}, offset ${stored.offset}. `, chosen.reason && `${chosen.reason} `,
       record && 'The record that you copied stays where it is. ', h('a', { href: href(stored) }, 'Show the new record'),

@@ -20,10 +20,8 @@ export function openDialog({ title, fields, action, danger = false, submit, wait
 
   async function finish() {
     const message = await submit()
-    if (!message) return dialog.close()
-    show(body, h('p', { role: 'status' }, message))
-    button.remove()
-    close.focus()
+    if (message) conclude(dialog, message)
+    else dialog.close()
   }
 
   dialog.addEventListener('submit', event => {
@@ -37,6 +35,13 @@ export function openDialog({ title, fields, action, danger = false, submit, wait
   document.body.append(dialog)
   dialog.showModal()
   return dialog
+}
+
+// conclude replaces the fields of a dialog and its action by a message.
+export function conclude(dialog, message) {
+  show(dialog.querySelector('.fields'), h('p', { role: 'status' }, message))
+  dialog.querySelector('.submit')?.remove()
+  dialog.querySelector('.close').focus()
 }
 
 // attemptIn runs an action of a dialog, and shows its error. Meanwhile the fields cannot be changed, and nothing offers to cancel it.
@@ -59,11 +64,7 @@ export async function attemptIn(dialog, action, waiting = working) {
   if (body.contains(focused)) focused.focus()
 }
 
-// reasonOf returns the message for an error. fetch throws a TypeError when no response arrives.
-function reasonOf(error) {
-  const silent = error instanceof TypeError && /fetch|network|load/i.test(error.message)
-  return silent ? 'The server did not respond. The change may or may not have been made.' : error.message
-}
+const reasonOf = error => error.isUnanswered ? `${error.message}. The change may or may not have been made.` : error.message
 
 // labeled returns a control with its label above it.
 export function labeled(text, control, attributes = {}) {

@@ -1,8 +1,9 @@
 // The fields of a record that is being written. Each editor has an element, and a function that returns what POST /api/record takes.
-// What the user has not touched is sent as the stored bytes: a text field would change line ends, and cannot hold all bytes.
+// What the user has not touched is sent as the stored bytes: a text field cannot hold all bytes.
 import { h, make } from '../dom.js'
 import { button, choice, labeled, row, setOptions } from './dialog.js'
-import { indented } from './text.js'
+import { fill } from './lineends.js'
+import { hexOf, indented } from './text.js'
 
 const hasSchema = part => ['avro', 'protobuf', 'json-schema'].includes(part?.format)
 
@@ -22,9 +23,20 @@ function fromHex(text, name) {
   return btoa(digits.replace(/../g, pair => String.fromCharCode(parseInt(pair, 16))))
 }
 
-// partEditor edits a key or a value. part is the stored one: null if that is null, and undefined for a new record.
-export function partEditor(name, part, subjects, topic) {
-  const isValue = name === 'Value', usual = `subject ${topic}-${name.toLowerCase()}`
+// isPlain reports whether a stored part is text that a schema could encode.
+const isPlain = part => ['text', 'json'].includes(part?.format) && part.size > 0 && !part.cut
+
+// shortField returns a text field with the height of its text, up to a few lines. An input element would drop line breaks.
+function shortField(text, attributes) {
+  const field = make(h('textarea', { rows: Math.min(3, text.split(/\r\n?|\n/).length), spellcheck: 'false', class: 'mono', ...attributes }))
+  field.addEventListener('keydown', submitOnEnter)
+  return field
+}
+
+// partEditor edits a key or a value. part is the stored one: null if that is null, and undefined for a new record. In the topic home,
+// it keeps its format. Call follow with the chosen topic.
+export function partEditor(name, part, subjects, home) {
+  const isValue = name === 'Value'
   const formats = [
     ['text', 'Text or JSON'], ['hex', 'Hex'], ['null', isValue ? 'Null (a tombstone)' : 'Null'],
     ...hasSchema(part) ? [likeOption(part)] : [],
@@ -32,15 +44,13 @@ export function partEditor(name, part, subjects, topic) {
   ]
   let first = hasSchema(part) ? 'like' : part?.format === 'bytes' ? 'hex' : 'text'
   if (part === null && isValue) first = 'null'
-  const format = choice(formats, part === undefined ? usual : first)
-  const field = make(h('textarea', { rows: isValue ? 8 : 1, spellcheck: 'false', class: 'mono', placeholder: !isValue && !part && 'none' }))
+  const format = choice(formats, first), isNullIfEmpty = !isValue && part?.size !== 0
+  const field = isValue ? make(h('textarea', { rows: 8, spellcheck: 'false', class: 'mono' }))
+    : shortField(part?.text ?? '', { placeholder: isNullIfEmpty && 'none' })
   const message = make(h('input', { placeholder: 'the first one' })), messageField = labeled('Protobuf message', message)
   let model = part // the stored part whose schema the format 'like' uses
-  if (!isValue) field.addEventListener('keydown', submitOnEnter)
-  field.value = part?.text ?? ''
-  const untouched = field.value
-  const hasCRLF = first === 'text' && part?.text.includes('\r') && untouched.replaceAll('\n', '\r\n') === part.text
-  const mixed = first === 'text' && part?.text.includes('\r') && !hasCRLF
+  const text = fill(field, part?.text ?? ''), untouched = field.value
+  let offered = first // the format that the user has not chosen
 
   function update() {
     field.disabled = format.value === 'null'
@@ -50,24 +60,24 @@ export function partEditor(name, part, subjects, topic) {
   format.addEventListener('change', update)
   update()
 
-  const unchanged = () => part !== undefined && format.value === first && field.value === untouched
+  const isUntouched = as => part !== undefined && format.value === as && field.value === untouched
   function content() {
-    if (unchanged()) return stored(part)
-    if (format.value === 'null' || !isValue && field.value === '') return undefined
+    if (isUntouched(first)) return stored(part)
+    if (format.value === 'null' || isNullIfEmpty && field.value === '') return undefined
     if (part?.cut) throw new Error(`The ${name.toLowerCase()} is too large to edit here. It can only be sent as it is.`)
     if (format.value === 'hex') return { base64: fromHex(field.value, `The ${name.toLowerCase()}`) }
-    if (format.value === 'like') return { text: field.value, like: model.base64, like_header: model.schema_header }
-    if (format.value === 'text') return { text: hasCRLF ? field.value.replaceAll('\n', '\r\n') : field.value }
-    return { text: field.value, subject: format.value.slice('subject '.length), message: messageField.hidden ? '' : message.value.trim() }
+    if (format.value === 'like') return { text: text(), like: model.base64, like_header: model.schema_header }
+    if (format.value === 'text') return { text: text() }
+    return { text: text(), subject: format.value.slice('subject '.length), message: messageField.hidden ? '' : message.value.trim() }
   }
 
-  // follow chooses the usual schema of another topic, unless the user has chosen a format.
-  let chosen = part !== undefined
+  // follow chooses the usual schema of a topic for a new or a plain text, unless the user has chosen a format.
+  let chosen = part !== undefined && !isPlain(part)
   format.addEventListener('change', () => { chosen = true })
-  function follow(other) {
+  function follow(topic) {
     if (chosen) return
-    const subject = `subject ${other}-${name.toLowerCase()}`
-    format.value = formats.some(([value]) => value === subject) ? subject : 'text'
+    const subject = `subject ${topic}-${name.toLowerCase()}`
+    format.value = offered = topic !== home && formats.some(([value]) => value === subject) ? subject : 'text'
     update()
   }
 
@@ -89,7 +99,7 @@ export function partEditor(name, part, subjects, topic) {
 
   const side = make(h('div', { class: 'narrow' }))
   side.append(labeled(`${name} format`, format), messageField, origin)
-  if (mixed) side.append(make(h('p', { class: 'note' }, 'If you edit it, each CR or CRLF becomes LF.')))
+  const unchanged = () => isUntouched(first) || isUntouched(offered)
   return { element: row(labeled(name, field, { class: 'wide' }), side), content, follow, field, suggest, unchanged }
 }
 
@@ -100,36 +110,41 @@ function submitOnEnter(key) {
   key.target.form.requestSubmit()
 }
 
+// headerField edits the name or the value of a header, as text or in hex.
+function headerField(what, initial, isHex, attributes) {
+  const field = shortField(initial, { 'aria-label': `Header ${what}${isHex ? ' in hex' : ''}`, placeholder: what, ...attributes })
+  const text = fill(field, initial)
+  return {
+    elements: [field, ...isHex ? [make(h('span', { class: 'soft' }, 'hex'))] : []],
+    isEdited: () => text() !== initial,
+    content: () => isHex ? { base64: fromHex(field.value, `The ${what} of a header`) } : { text: text() },
+  }
+}
+
 // headersEditor edits a list of headers. leaveOut hides the stored ones that a function selects, and they are then not sent.
 export function headersEditor(headers) {
   const list = make(h('div', { class: 'headers' })), rows = new Set()
 
   function add(header) {
-    const hex = header?.value?.format === 'bytes'
-    const name = make(h('input', { class: 'mono', 'aria-label': 'Header name', placeholder: 'name' }))
-    const value = make(h('input', {
-      class: 'mono wide', 'aria-label': `Header value${hex ? ' in hex' : ''}`, placeholder: header && !header.value ? 'null' : 'value',
-      readonly: header?.value?.cut,
-    }))
-    name.value = header?.key ?? ''
-    value.value = header?.value?.text ?? ''
-    const was = { name: name.value, value: value.value }
+    const { key = '', key_base64: binary, value: part } = header ?? {}
+    const name = headerField('name', binary ? hexOf(atob(binary)) : key, Boolean(binary), {})
+    const value = headerField('value', part?.text ?? '', part?.format === 'bytes',
+      { class: 'mono wide', readonly: part?.cut, ...header && { placeholder: part ? 'empty' : 'null' } })
     const entry = { header, content }
     function content() {
-      if (!header && !name.value && !value.value) return []
-      const key = header && name.value === was.name ? { key: header.key, key_base64: header.key_base64 } : { key: name.value }
-      if (header && value.value === was.value) return [{ ...key, value: stored(header.value) }]
-      return [{ ...key, value: hex ? { base64: fromHex(value.value, `Header ${name.value}`) } : { text: value.value } }]
+      if (!header && !name.isEdited() && !value.isEdited()) return []
+      const { text = '', base64 } = name.content()
+      return [{ key: text, key_base64: base64, value: header && !value.isEdited() ? stored(part) : value.content() }]
     }
     const remove = button('Remove', () => {
       rows.delete(entry)
       entry.element.remove()
       more.focus()
     }, { class: 'plain' })
-    entry.element = row(name, value, ...hex ? [make(h('span', { class: 'soft' }, 'hex'))] : [], remove)
+    entry.element = row(...name.elements, ...value.elements, remove)
     rows.add(entry)
     list.append(entry.element)
-    return name
+    return name.elements[0]
   }
 
   const more = button('Add a header', () => add().focus(), { class: 'plain' })

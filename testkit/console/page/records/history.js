@@ -11,6 +11,7 @@ import { keyText } from './readable.js'
 import { dayOf, timeOf } from './text.js'
 
 const quietInterval = 10_000 // ms between requests while the overview is unchanged; also the minimum between searches for copies
+const restFactor = 20 // the search for a key is repeated only after so many times its duration
 const maxSameKey = 30
 const maxKey = 1000 // characters that fit into an address
 
@@ -75,25 +76,49 @@ function followHistory({ topic, partition, offset }, known, redraw, confirm) {
   }
 }
 
-// findSameKey searches all topics once, and collects the result in found.
+// findSameKey searches all topics, and keeps the result in found. It searches again when the page has sent a record, and after a rest
+// when the topics have changed.
 function findSameKey({ key }, found, redraw) {
   if (!key) found.skipped = 'This record has no key.'
   else if (key.cut || key.text.length > maxKey) found.skipped = 'The key is too long to search for.'
   if (found.skipped) return () => {}
-  const source = listen(`api/find?${query({ key: keyText(key), limit: maxSameKey })}`)
-  source.onmessage = message => {
-    const { record, end } = JSON.parse(message.data)
-    if (record) found.records.push(record)
-    if (end) source.close()
-    found.end = end
-    redraw()
+  let source = null, topics = null, rested = Infinity
+
+  function search() {
+    const records = [], began = Date.now()
+    if (!source) found.records = records // only the first search shows its progress
+    source?.close()
+    rested = Infinity
+    source = listen(`api/find?${query({ key: keyText(key), limit: maxSameKey })}`)
+    function finish(end) {
+      source.close()
+      Object.assign(found, { records, end, failed: !end, at: began, outdated: found.changed > began })
+      rested = Date.now() + Math.max(quietInterval, restFactor * (Date.now() - began))
+      redraw()
+    }
+    source.onmessage = message => {
+      const { record, end } = JSON.parse(message.data)
+      if (record) records.push(record)
+      if (end) finish(end)
+      else redraw()
+    }
+    source.onerror = () => finish()
   }
-  source.onerror = () => {
+
+  const stopOverview = onOverview(overview => {
+    const now = overview && JSON.stringify(overview.topics.filter(t => !t.internal).map(t => [t.id, t.records]))
+    if (topics && now !== topics) Object.assign(found, { changed: Date.now(), outdated: true })
+    topics = now
+    if (found.outdated && Date.now() >= rested) search()
+    redraw()
+  })
+  addEventListener('recordsent', search)
+  search()
+  return () => {
+    removeEventListener('recordsent', search)
+    stopOverview()
     source.close()
-    found.failed = !found.end
-    redraw()
   }
-  return () => source.close()
 }
 
 const section = (key, title, ...children) =>
@@ -166,7 +191,7 @@ function splitKey(records) {
     'if only some of their producers use librdkafka, set ', h('code', {}, 'partitioner=murmur2_random'), ' in those.')
 }
 
-function sameKeys(record, { records, end, failed, skipped }) {
+function sameKeys(record, { records, end, failed, skipped, outdated, at }) {
   if (skipped) return h('p', { class: 'soft' }, skipped)
   const own = recordName(record), others = records.filter(r => recordName(r) !== own)
   const sorted = [...others, record].sort((a, b) => a.timestamp - b.timestamp || a.offset - b.offset)
@@ -176,7 +201,7 @@ function sameKeys(record, { records, end, failed, skipped }) {
   const extent = failed ? 'The search has failed, so this list may be incomplete.' : !end ? 'Searching…'
     : end.next ? `These are the newest ${number(others.length)} others.`
       : !end.complete ? `The search is incomplete. ${end.why ?? ''}`
-        : !others.length && 'No other record has this key.'
+        : !others.length && (outdated ? `No other record had this key at ${timeOf(at).slice(0, 8)}.` : 'No other record has this key.')
   return [
     others.length > 0 && h('ul', { class: 'same-key' }, sorted.map(line)),
     splitKey(sorted),

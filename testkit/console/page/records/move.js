@@ -1,7 +1,7 @@
 // The dialog that moves the offsets of a group. It shows what would happen before anything changes.
 import { h, make, show } from '../dom.js'
 import { ask } from '../server.js'
-import { attemptIn, button, choice, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
+import { attemptIn, button, choice, conclude, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
 import { counted } from './glance.js'
 import { overview, refresh } from './nav.js'
 import { dayOf, timeOf } from './text.js'
@@ -18,6 +18,18 @@ const describe = name => ask('GET', `api/group?${new URLSearchParams({ name })}`
 const seek = (group, request) => ask('POST', 'api/group/offsets', { group, ...request })
 const commit = (group, offsets, expect) => seek(group, { offsets, expect }).finally(refresh)
 const isOutdated = error => error.status === 412
+
+// undoable has the last moves of each group that can be undone, with the ids of their topics.
+const undoable = new Map()
+
+const idsOf = (cluster, moves) => String(moves.map(move => cluster.topics.find(topic => topic.name === move.topic)?.id))
+
+// lastMoves returns the moves that this page has made, if the group is still where they have left it.
+function lastMoves(name, group, cluster) {
+  const { moves, ids } = undoable.get(name) ?? {}
+  const isKept = move => group.offsets?.some(o => o.topic === move.topic && o.partition === move.partition && o.committed === move.to)
+  return moves?.every(isKept) && ids === idsOf(cluster, moves) ? moves : null
+}
 
 export async function moveGroup(name) {
   const [group, cluster] = await Promise.all([describe(name), overview()])
@@ -47,7 +59,7 @@ export async function moveGroup(name) {
       throw new Error(plan.moves ? 'Nothing was changed yet. Check the new offsets, and press again.' : 'Nothing was changed.')
     }
     try {
-      return await carryOut(name, shown, dialog)
+      return await carryOut(name, shown, dialog, cluster)
     } catch (error) {
       if (!isOutdated(error)) throw error
       await update()
@@ -59,19 +71,26 @@ export async function moveGroup(name) {
     `${name} has members. Stop its consumers first: Kafka moves only a group without members.`)
   const fields = [members, form.element, preview]
   const dialog = openDialog({ title: `Move the offsets of ${name}`, fields, action: 'Move the offsets', submit })
+  const moves = lastMoves(name, group, cluster)
+  if (moves) offerUndo('Undo the last move', name, moves, dialog)
   for (const type of ['input', 'change']) dialog.addEventListener(type, () => plan.values === form.values() || update())
   update()
 }
 
 // carryOut commits a plan, and returns the message for the user. The server refuses it if the group is not where the plan has it.
-async function carryOut(name, { moves, request: { topics, to }, canUndo }, dialog) {
+async function carryOut(name, { moves, request: { topics, to }, canUndo }, dialog, cluster) {
   const changed = moves.filter(move => move.changes), expect = moves.map(({ topic, partition, now }) => ({ topic, partition, now }))
   if (changed.length === 0) {
     await seek(name, { topics, to, preview: true, expect })
     return 'Nothing was changed: the group stays where it is in each partition.'
   }
   await commit(name, changed.map(({ topic, partition, to }) => ({ topic, partition, offset: to })), expect)
-  if (canUndo) dialog.querySelector('.buttons').prepend(undoButton(name, changed, dialog))
+  undoable.delete(name)
+  dialog.querySelector('.undo')?.remove()
+  if (canUndo) {
+    undoable.set(name, { moves: changed, ids: idsOf(cluster, changed) })
+    offerUndo('Undo', name, changed, dialog)
+  }
   return `The offsets of ${name} were moved. When its consumers start, they read from there.`
 }
 
@@ -113,7 +132,10 @@ function moveForm(group, cluster) {
 // planOf returns the moves for the form's values. A share group forgets its deliveries when it is moved, so that cannot be undone.
 async function planOf(name, form, isShare) {
   const request = form.request(), { topics, only, to, onlyBack } = request
-  const positions = await seek(name, { topics, to, preview: true })
+  const positions = await seek(name, { topics, to, preview: true }).catch(error => {
+    if (!error.message.includes('looks like a time')) throw error
+    throw new Error(`${to} looks like a time, not an offset. Choose “Go to a time” or “Skip to the end”.`, { cause: error })
+  })
   const moves = positions.filter(p => only === null || p.partition === only).map(p => moveOf(p, onlyBack))
   return { request, moves, canUndo: !isShare && moves.every(move => !move.changes || move.from !== null && move.from <= move.now.end) }
 }
@@ -157,23 +179,25 @@ function table(moves) {
   ]
 }
 
-// undoButton restores the offsets from before the moves. It goes away when it has done so, or when the group has moved on.
-function undoButton(name, moves, dialog) {
+// offerUndo adds a button that restores the offsets from before the moves. It goes away when it has done so, or when the group has
+// moved on.
+function offerUndo(text, name, moves, dialog) {
   const offsets = moves.map(({ topic, partition, now }) => ({ topic, partition, offset: now.offset, metadata: now.metadata }))
   const expect = moves.map(({ topic, partition, now, to }) => ({ topic, partition, now: { ...now, offset: to } }))
   function remove() {
+    undoable.delete(name)
     undo.remove()
     dialog.querySelector('.close').focus()
   }
-  const undo = button('Undo', () => attemptIn(dialog, async () => {
+  const undo = button(text, () => attemptIn(dialog, async () => {
     try {
       await commit(name, offsets, expect)
     } catch (error) {
       if (isOutdated(error)) remove()
       throw error
     }
-    show(dialog.querySelector('[role=status]'), `The offsets of ${name} are as before.`)
+    conclude(dialog, `The offsets of ${name} are as before.`)
     remove()
-  }))
-  return undo
+  }), { class: 'undo' })
+  dialog.querySelector('.buttons').prepend(undo)
 }

@@ -1,5 +1,6 @@
 // The list of topics, groups and schemas, and the overview behind it, which other modules share.
 import { h, make } from '../dom.js'
+import { noteRun } from '../restart.js'
 import { href, place } from './address.js'
 import { atMost, byOffsets, counted, draw, exactly, number, poll, pollAll, problem, progress } from './glance.js'
 
@@ -14,6 +15,7 @@ export function onOverview(each) {
   listeners.add(listener)
   polling ??= poll(() => 'api/overview', (overview, error) => {
     [latest, failure] = [overview, error]
+    if (!error) noteRun(overview)
     for (const one of [...listeners]) one()
   })
   if (latest || failure) queueMicrotask(() => listeners.has(listener) && listener())

@@ -1,7 +1,7 @@
 // The worst finding of `oncelog why`, above the records. The analysis reads logs, so it is repeated only when the user asks,
 // or when a restart or a deletion may have ended what it describes.
 import { h } from '../dom.js'
-import { ask } from '../server.js'
+import { ask, plainly } from '../server.js'
 import { clock, inLocalTime } from '../times.js'
 import { href } from './address.js'
 import { counted, draw } from './glance.js'
@@ -36,7 +36,7 @@ const banner = ({ tone, title, body, at }, checking) => h('div', { 'data-tone': 
 
 const failed = error => ({ tone: 'unknown', title: `The check for problems failed: ${error.message}` })
 
-const local = text => inLocalTime({ text }).text
+const local = text => plainly(inLocalTime({ text }).text)
 
 // describe returns the tone, title and body of the banner for a response of /api/problems that was requested at the time at.
 function describe(list, at) {

@@ -10,13 +10,18 @@ const maxGroups = 8 // in the header; the details list all
 // showTopic draws the header of a topic, or of all topics if name is ''. It returns a function that stops it.
 export function showTopic(element, name) {
   const title = make(h('div', { class: 'title' }, h('h2', {}, name || 'All topics'))), facts = make(h('div', { class: 'facts' }))
-  if (name) title.append(topicButtons(name))
   element.append(title, facts)
   draw(facts, h('p', { class: 'soft' }, 'Loading…'))
   if (!name) return onOverview((all, error) => draw(facts, problem(error, all), all && allTopics(all)))
-  let subjects = [], last = null
-  const redraw = () => last && draw(facts, problem(last.error, last.topic), last.topic && describe(last.topic, subjects, last.error))
+  const buttons = title.appendChild(topicButtons(name))
+  let subjects = [], last = null, isListed = false
+  function redraw() {
+    buttons.hidden = !last?.topic && !isListed
+    if (last) draw(facts, problem(last.error, last.topic), last.topic && describe(last.topic, subjects, last.error))
+  }
+  redraw()
   const stopOverview = onOverview(all => {
+    isListed = Boolean(all?.topics.some(t => t.name === name))
     subjects = all?.subjects.filter(s => s.name === `${name}-key` || s.name === `${name}-value`) ?? []
     redraw()
   })
