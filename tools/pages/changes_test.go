@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +83,64 @@ func TestADeadLetterGoesBackUnchanged(t *testing.T) {
 	}
 }
 
+// editFields is a script that types into the dialog's text fields, which it finds by their text. Each edit is that text, a position
+// and the text to insert there.
+const editFields = `for (const [field, at, text] of %s.map(([was, ...edit]) =>
+	[[...document.querySelectorAll('dialog textarea, dialog input')].find(field => field.value === was), ...edit])) {
+	field.focus()
+	field.setSelectionRange(at, at)
+	document.execCommand('insertText', false, text)
+} 0`
+
+// An edit changes only what was edited, and a repaired dead letter gets the schema of its topic.
+func TestAnEditedRecordIsSentAsMeant(t *testing.T) {
+	t.Parallel()
+	b := dev(t, "--topic", "notes:1", "--topic", "orders:1", "--topic", "orders.dlq:1", "--schema-registry=127.0.0.1:0")
+	const order = `{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}`
+	mustPost(t, b.Registry+"/subjects/orders-value/versions", fmt.Sprintf(`{"schema": %q}`, order))
+	note := func(key, value string, headers ...string) *kgo.Record {
+		r := &kgo.Record{Topic: "notes", Key: []byte(key), Value: []byte(value)}
+		for header := range slices.Chunk(headers, 2) {
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: header[0], Value: []byte(header[1])})
+		}
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "null"}, kgo.RecordHeader{Key: "empty", Value: []byte{}})
+		return r
+	}
+	store(t, b, note("k\r1\n", "a\r\nb\nc\rd\t", "lines", "l1\nl2", "n\r\n1", "v\t\r", "\xffn", "\xfe\x00"),
+		&kgo.Record{Topic: "orders.dlq", Key: []byte("anna"), Value: []byte(`{"id": "x"}`)})
+
+	tb := open(t, browse(t), b.Console+"/#view=records&topic=typo&record=orders.dlq:0@0", looks[2])
+	tb.untilText(t, "#topic-head", "does not exist")
+	tb.untilText(t, "#history", "No other record has this key")
+	if text := eval[string](t, tb, `document.querySelector('#topic-head').innerText`); strings.Contains(text, "Delete") {
+		t.Errorf("a topic that does not exist has buttons: %s", text)
+	}
+	tb.press(t, "Edit and send again")
+	tb.dialogSays(t, "a dead letter from orders")
+	tb.fillIn(t, "Value", `{"id": 1}`)
+	tb.sendAndClose(t, "Sent to orders")
+	if got := printed(t, b, "consume", "orders", "-e", "-f", "%k%v", "--schema-registry", "none"); got != "anna\x00\x00\x00\x00\x01\x02" {
+		t.Errorf("orders has %q", got)
+	}
+	tb.until(t, soon, "the record that was sent", `document.querySelector('.same-key').innerText.includes('orders 0@0')`)
+
+	eval[any](t, tb, `location.hash = 'view=records&topic=notes&record=notes:0@0', 0`)
+	tb.untilText(t, "#record-title", "notes")
+	tb.press(t, "Edit and send again")
+	tb.dialogSays(t, "Headers")
+	eval[any](t, tb, fmt.Sprintf(editFields, `[['k\n1\n', 0, 'X'], ['a\nb\nc\nd\t', 8, 'X'], ['a\nb\nc\nd\t', 2, '\n'], ['l1\nl2', 5, 'X'],
+		['n\n1', 3, 'X'], ['v\t\n', 0, 'X'], ['ff6e', 4, '58'], ['fe00', 0, '58']]`))
+	tb.judge(t)
+	tb.keepLooks(t, "edit-a-record")
+	tb.sendAndClose(t, "Sent to notes")
+	want := note("Xk\r1\n", "a\r\n\nb\nc\rd\tX", "lines", "l1\nl2X", "n\r\n1X", "Xv\t\r", "\xffnX", "X\xfe\x00")
+	second := kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"notes": {0: kgo.NewOffset().At(1)}})
+	got := producer(t, b, "reader", second).PollFetches(tb.ctx).Records()[0]
+	if !reflect.DeepEqual([]any{got.Key, got.Value, got.Headers}, []any{want.Key, want.Value, want.Headers}) {
+		t.Errorf("got %q %q %q, want %q %q %q", got.Key, got.Value, got.Headers, want.Key, want.Value, want.Headers)
+	}
+}
+
 // For a dead letter that holds only the position of the original record, the console page edits and sends that
 // original, or says that it cannot be read. Otherwise it would send a tombstone.
 func TestADeadLetterWithoutACopyIsSentFromItsOriginal(t *testing.T) {
@@ -133,10 +193,25 @@ func TestAGroupIsMovedBackAnHour(t *testing.T) {
 	tb.dialogSays(t, "moves back by 1 offset")
 	tb.pressInDialog(t, "Move the offsets")
 	tb.dialogSays(t, "were moved")
+	tb.pressInDialog(t, "Close")
+	tb.press(t, "Read again or skip")
+	tb.dialogSays(t, "What to do")
+	tb.quiet(t) // the browser reports the next response as an error
+	tb.fillIn(t, "What to do", "offset")
+	tb.fillIn(t, "Offset", fmt.Sprint(time.Now().UnixMilli()))
+	tb.dialogSays(t, "Choose “Go to a time”")
+	tb.keepLooks(t, "move-undo")
+	tb.pressInDialog(t, "Undo the last move")
+	tb.dialogSays(t, "are as before")
+	tb.pressInDialog(t, "Close")
+	tb.press(t, "Read again or skip")
+	tb.dialogSays(t, "moves back by 1 offset")
+	tb.offersNoUndo(t)
+	tb.pressInDialog(t, "Move the offsets")
+	tb.dialogSays(t, "were moved")
 	if got := printed(t, b, "consume", "orders", "-g", "<b>billing", "-e", "-f", `%v\n`); got != "30\n1\n" {
 		t.Errorf("the group reads %q", got)
 	}
-	tb.quiet(t)
 }
 
 // When the console page moves a group back to a time that the group has not reached yet, it changes nothing, so that no
@@ -176,7 +251,9 @@ func TestATopicIsCreatedFilledEmptiedAndDeleted(t *testing.T) {
 	tb.hit(t, `//a[normalize-space()="Show the new record"]`)
 	tb.press(t, "Copy as fixture")
 	tb.until(t, patience, "the fixture", `/"value":"first","headers":{"trace":"7"}/.test(document.querySelector('dialog textarea')?.value)`)
+	tb.dialogSays(t, "new offsets from 0")
 	tb.judge(t)
+	tb.keepLooks(t, "copy-as-fixture")
 	tb.pressInDialog(t, "Cancel")
 	for _, asks := range []string{"Empty", "Delete"} {
 		tb.press(t, asks)
@@ -191,6 +268,11 @@ func TestATopicIsCreatedFilledEmptiedAndDeleted(t *testing.T) {
 	tb.pressInDialog(t, "Delete all records")
 	tb.until(t, patience, "no dialog", `!document.querySelector('dialog')`)
 	tb.until(t, patience, "an empty table", `!document.querySelector('#middle').innerText.includes('first')`)
+	mustPost(t, b.HTTP+"/api/records", `{"topic": "orders", "value": "undone", "transaction": "abort"}`)
+	tb.untilText(t, "#middle", "undone")
+	tb.press(t, "Copy rows as fixture")
+	tb.dialogSays(t, "There is nothing to copy")
+	tb.pressInDialog(t, "Close")
 	tb.press(t, "Delete")
 	tb.pressInDialog(t, "Delete the topic")
 	tb.until(t, patience, "no topic", `!document.querySelector('dialog') && !document.querySelector('#nav').innerText.includes('orders')`)

@@ -83,12 +83,29 @@ func (l learner) steps(n int) {
 	l.until(l.T, lessonTime, fmt.Sprintf("%d green steps", n), fmt.Sprintf(`document.querySelectorAll('.todo [data-state="done"]').length === %d`, n))
 }
 
-// crashAfter starts a consumer with the button start, and lets it crash after one command.
+// crashAfter starts a consumer with the button start, and lets it crash after one command and a look at another tab.
 func (l learner) crashAfter(start, command string) {
 	l.Helper()
 	l.press(start, command)
 	l.until(l.T, lessonTime, command, `/has (processed|committed)/.test(document.querySelector('[data-processor]').innerText)`)
+	l.hide(l.T, true)
+	l.hide(l.T, false)
 	l.press("Crash")
+}
+
+// visitRecords opens the view of records, and returns with a click on Course.
+func (l learner) visitRecords() {
+	l.Helper()
+	l.hit(l.T, "#to-records")
+	l.untilView(l.T, "records")
+	l.hit(l.T, `//a[.="Course"]`)
+	l.untilView(l.T, "logs")
+}
+
+// inject adds a fault rule.
+func (l learner) inject(rule string) {
+	l.Helper()
+	await[int](l.T, l.tab, fmt.Sprintf(`(async () => { %s await ask('POST', 'api/faults', { rule: %q }); return 0 })()`, inServer, rule))
 }
 
 // marked lists the lessons whose pictures have numbers from the broker's state.
@@ -121,6 +138,9 @@ var lessons = []struct {
 	}},
 	{"groups", func(l learner) {
 		l.press("Start a consumer")
+		l.steps(1)
+		l.visitRecords()
+		l.shows(l.T, "[data-consumer]", "reads partitions 0, 1, 2")
 		l.steps(1)
 		l.press("Stop")
 		l.hint("The group is empty")
@@ -184,7 +204,7 @@ var lessons = []struct {
 	}},
 	{"transactions", func(l learner) {
 		// until EndTxn arrives, the transaction looks as if it was left open
-		await[int](l.T, l.tab, `(async () => { `+inServer+` await ask('POST', 'api/faults', { rule: 'delay for=1s api=EndTxn' }); return 0 })()`)
+		l.inject("delay for=1s api=EndTxn")
 		l.choose("send-transaction", "commit")
 		l.press("Send")
 		l.hint("Your transaction has ended")
@@ -192,6 +212,10 @@ var lessons = []struct {
 		l.choose("send-partition", "0")
 		l.press("Send")
 		l.steps(1)
+		l.inject("expire txid=page")
+		l.hint("the broker has aborted it")
+		l.press("Send")
+		l.shows(l.T, ".answers li", "The transaction was left open")
 		l.press("Send")
 		l.hint("Choose Partition 1")
 		l.choose("send-partition", "1")
@@ -253,11 +277,12 @@ var lessons = []struct {
 		l.steps(1)
 		l.press("Take a record", "Send")
 		l.until(l.T, lessonTime, "the lock", `document.querySelector('[data-worker]').innerText.includes('locked for')`)
-		await[int](l.T, l.tab, `(async () => { `+inServer+` await ask('POST', 'api/faults', { rule: 'clock by=16s' }); return 0 })()`)
+		l.inject("clock by=16s")
 		l.until(l.T, lessonTime, "its end", `document.querySelector('[data-worker]').innerText.includes('was too slow')`)
 		l.press("Take a record")
 		l.steps(2)
 		l.press("Release", "Take a record", "Release")
+		l.until(l.T, lessonTime, "two records that were given up", `[...document.querySelectorAll('#lanes text')].filter(e => e.textContent === 'given up').length === 2`)
 	}},
 	{"failures", func(l learner) {
 		l.press("Send")
@@ -314,6 +339,8 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 				if !regexp.MustCompile(`lesson-read_committed +0 +2 +3 +1 `).MatchString(described) {
 					t.Errorf("the lesson shows a lag of 1, and group describe has:\n%s", described)
 				}
+				tb.hit(t, "#to-logs")
+				tb.until(t, lessonTime, "the form without the lesson's choices", `document.getElementById('send-transaction').value === ''`)
 			}
 		})
 	}

@@ -121,6 +121,8 @@ func TestARequestWaitsForNext(t *testing.T) {
 	tb, b := watch(t, "--faults")
 	client := producer(t, b, "shop")
 	send(tb.ctx, t, client, "before")
+	breaks(t, b, "hold api=Fetch topic=other times=all")
+	tb.untilRules(t, "hold")
 	tb.press(t, "More faults")
 	tb.press(t, "Hold requests")
 	tb.until(t, soon, "step mode", `document.querySelector('[data-do="heal"][aria-pressed="true"]')`)
@@ -130,7 +132,13 @@ func TestARequestWaitsForNext(t *testing.T) {
 	if got := eval[int](t, tb, `document.querySelectorAll('.batch').length`); got != 1 {
 		t.Errorf("%d batches while the second is held, want 1", got)
 	}
-	tb.press(t, "Next")
+	eval[any](t, tb, `location.hash = 'topic=other', 0`)
+	tb.untilText(t, "#lanes", "There is no topic other")
+	tb.untilText(t, "#held", "from shop waits")
+	tb.judge(t)
+	tb.keepLooks(t, "held")
+	tb.hit(t, "#held button")
+	eval[any](t, tb, `location.hash = 'topic=orders', 0`)
 	tb.until(t, soon, "the second batch", `document.querySelectorAll('.batch').length === 2`)
 	if err := <-done; err != nil {
 		t.Error(err)

@@ -62,14 +62,20 @@ func TestARestartEndsWhatThePageRemembers(t *testing.T) {
 	if t.Failed() {
 		return
 	}
+	tb.untilText(t, "#status", "oncelog does not respond; check that it is still running")
 	t.Run("second", func(t *testing.T) {
 		b := again(t)
+		tb.untilText(t, "#restarted", "its earlier topics are gone")
+		tb.judge(t)
+		tb.keepLooks(t, "restarted")
+		tb.hit(t, "#restarted button")
 		tb.untilRules(t, "")
 		tb.until(t, patience, "an empty log", `!document.querySelector('#lanes .batch, #why, #status .bad')`)
 		tb.explainCopy(t, b, "duplicate api=Produce")
 		tb.hit(t, "#to-records")
 	})
 	b := again(t)
+	tb.untilText(t, "#restarted", "its earlier topics are gone")
 	client := producer(t, b, "other")
 	for range 40 {
 		send(tb.ctx, t, client, "new")

@@ -2,6 +2,7 @@ package pages
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -27,6 +28,12 @@ func TestThePageWorksWhileItsOnlyBrokerDoesNot(t *testing.T) {
 		fresh.untilCard(t, 1, c.state, c.buttons)
 		fresh.until(t, patience, "the record", `document.querySelector('#lanes .batch')`)
 		fresh.untilText(t, "#lists", "Not known.")
+		if c.state == "down" {
+			const failure = `import('/server.js').then(({ ask }) => ask('GET', 'api/demos/topics')).catch(error => error.message)`
+			if got := await[string](t, fresh, failure); got != "list the topics of demos: the broker cannot be reached; check that it is running" {
+				t.Errorf("without a broker, the error is %q", got)
+			}
+		}
 		fresh.judge(t)
 		fresh.keepLooks(t, "no-broker-"+c.state)
 		fresh.press(t, c.end)
@@ -60,6 +67,7 @@ func TestADeletedTopicStaysAwayWhileNoBrokerRuns(t *testing.T) {
 func TestABrokerHasOneState(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")
+	tb.shows(t, `[data-node="3"]`, "orders-0")
 	const up, down = "Kill,Pause,Isolate,Slow disk", "Start again"
 	for _, c := range []struct{ button, state, buttons string }{
 		{"Isolate", "isolated", "Kill,Pause,Reconnect,Slow disk"},
@@ -67,6 +75,9 @@ func TestABrokerHasOneState(t *testing.T) {
 	} {
 		tb.on(t, 3, c.button)
 		tb.untilCard(t, 3, c.state, c.buttons)
+		if card := eval[string](t, tb, `document.querySelector('[data-node="3"]').textContent`); strings.Contains(card, "in sync") {
+			t.Errorf("the card of a broker that is %s says %s", c.state, card)
+		}
 		tb.on(t, 3, "Kill")
 		tb.untilCard(t, 3, "down", down)
 		tb.on(t, 3, down)

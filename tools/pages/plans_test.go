@@ -138,12 +138,13 @@ func TestAShareGroupIsMovedFromWhereItIs(t *testing.T) {
 
 func TestTheCleanUpTakesWhatItLists(t *testing.T) {
 	t.Parallel()
-	browser, b := browse(t), dev(t, "--faults", "--topic", "oncelog-demo-orders:1", "--topic", "lesson-groups:1")
+	browser, b := browse(t), dev(t, "--faults", "--topic", "oncelog-demo-sales-1-2024:1", "--topic", "lesson-groups:1")
 	l := learner{t, open(t, browser, b.HTTP+"/#lesson=acks", looks[2])}
 	l.shows(t, `[data-partition="lesson-acks-0"]`, "empty")
 	eval[any](t, l.tab, `location.hash = 'lesson=partitions', 0`)
 	l.shows(t, "#lanes", "lesson-partitions-2")
 	tb := open(t, browser, b.HTTP+"/#view=logs", looks[2])
+	tb.untilText(t, "#lists [data-key=own]", "oncelog-demo-sales-1-2024")
 	const listed = `[...document.querySelectorAll('dialog li')].map(name => name.innerText).join()`
 	tb.hit(t, `[data-do="clean"]`)
 	tb.until(t, soon, "the list", listed+` === 'lesson-acks,lesson-partitions'`)
@@ -157,7 +158,7 @@ func TestTheCleanUpTakesWhatItLists(t *testing.T) {
 	tb.pressInDialog(t, "Delete")
 	tb.until(t, soon, "no dialog", `!document.querySelector('dialog')`)
 	topics := printed(t, b, "topic", "list")
-	for _, name := range []string{"oncelog-demo-orders", "lesson-groups", "lesson-acks", "lesson-partitions"} {
+	for _, name := range []string{"oncelog-demo-sales-1-2024", "lesson-groups", "lesson-acks", "lesson-partitions"} {
 		stays := name != "lesson-partitions"
 		if strings.Contains(topics, name) != stays {
 			t.Errorf("%s should stay: %v, but the topics are\n%s", name, stays, topics)

@@ -23,8 +23,10 @@ func TestTwoTabsKeepEachOthersTicks(t *testing.T) {
 	other := learn(t, open(t, browser, b.HTTP+"/#lesson=duplicates", looks[2]), "duplicates")
 	other.choose("send-idempotent", false)
 	other.lose("Lose its response")
+	other.lose("Lose its response")
 	other.press("Send")
 	other.steps(1)
+	other.untilText(t, ".feedback", "at offset 0, and again at offsets 1 and 2.")
 	l.lose("Lose its response")
 	l.press("Send")
 	l.steps(1)
@@ -34,6 +36,16 @@ func TestTwoTabsKeepEachOthersTicks(t *testing.T) {
 	if got := eval[string](t, l.tab, ticked); got != "#lesson=duplicates,#lesson=idempotence" {
 		t.Errorf("the ticks are %q", got)
 	}
+
+	// A hidden tab leaves the browser's connections to another one that needs them, and says so.
+	for _, one := range []learner{l, other} {
+		eval[any](t, one.tab, `location.hash = 'lesson=guarantees', 0`)
+		learn(t, one.tab, "guarantees").press("Start")
+		one.hide(t, true)
+	}
+	l.hide(t, false)
+	l.untilText(t, "[data-processor]", "another tab has started a consumer")
+	l.hint("Press Crash")
 }
 
 // A lesson whose topic is deleted says so, offers nothing that would create the topic, and can begin again with all its partitions.

@@ -148,6 +148,13 @@ func TestThreeCopiesAndAnExpiredTransaction(t *testing.T) {
 	if got := eval[string](t, tb, overflowing); got != "" {
 		t.Errorf("these states overflow their pills: %s", got)
 	}
+
+	tb.press(t, "Send")
+	tb.untilText(t, "[data-txid=page] .reason", "rejected a request")
+	tb.untilText(t, ".answers", "Send again")
+	tb.press(t, "Send")
+	tb.until(t, patience, "a new transaction without that rejection",
+		`!document.querySelector('[data-txid=page][data-state=Ongoing]').querySelector('.reason')`)
 	tb.quiet(t)
 }
 

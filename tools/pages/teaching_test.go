@@ -112,9 +112,14 @@ func TestADemoThatFailsTeachesNothing(t *testing.T) {
 		const run = Object.assign(new Run(demo, { fast: true, speed: 1 }, () => {}), { steps, shown: 1, ended: true })
 		const place = document.createElement('div')
 		show(place, stage(new View(new Store(), '', null, run), {}))
-		return place.textContent
+		const first = place.textContent
+		steps[0].what = 'order-1: the producer is told NOT_ENOUGH_REPLICAS\n2 records are lost'
+		show(place, stage(new View(new Store(), '', null, run), {}))
+		return first + ' lines: ' + [...place.querySelector('[data-failure]').childNodes].map(node => node.textContent.slice(0, 11)).join('|')
 	})()`)
-	for text, want := range map[string]bool{"Is this computer busy": true, "Run it again": true, "The moral.": false} {
+	for text, want := range map[string]bool{
+		"Is this computer busy": true, "Run it again": true, "The moral.": false, "lines: The brokers| |order-1: th| |2 records a": true,
+	} {
 		if strings.Contains(shown, text) != want {
 			t.Errorf("the page says %q: %t, want %t; it says %s", text, !want, want, shown)
 		}
