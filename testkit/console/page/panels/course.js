@@ -176,7 +176,7 @@ export function draw(view, page) {
   if (done) note(lesson)
   const hint = current.error || !done && hintOf(facts, view)
   if (hint) current.wasHinted = true
-  if (current.wasHinted && facts && changesIn(facts) > current.changes) current.said = '' // it may no longer be true when the hint goes
+  if (current.wasHinted && facts && hasChanged(facts)) current.said = '' // it may no longer be true when the hint goes
   return h('div', { class: 'lesson', 'data-key': lesson.id, 'data-lesson': lesson.id, 'data-done': done },
     !page.only && contents(lesson),
     h('h2', { tabindex: -1 }, page.only ? lesson.name : `${number}. ${lesson.name}`),
@@ -234,6 +234,9 @@ function advance(facts, store) {
 
 // changesIn counts what has happened to a lesson's records.
 const changesIn = facts => facts.stored.length + facts.deliveries.length + facts.crashes.length
+
+// hasChanged reports whether something has happened since the last step, such as the timeout of its transaction.
+const hasChanged = facts => changesIn(facts) > current.changes || facts.outcome === 'abort' && !facts.endedByUser
 
 function note(lesson) {
   if (finished.has(lesson.id)) return
