@@ -54,11 +54,13 @@ window.visit ??= (() => {
 
   function logs() {
     const lanes = all('#lanes [data-partition]'), count = name => all(`[data-count=${name}]`)[0]?.dataset.value ?? 0
+    const gets = level => all(`.readers [data-level=${level}]`)[0]?.dataset.records ?? 0
     return {
       brokers: sorted(all('#cluster [data-node]').map(broker)),
       rules: sorted(all('[data-rule]').map(rule => `${rule.dataset.rule} hits=${rule.dataset.hits}`)),
       records: sorted(lanes.flatMap(newest)),
       counts: `${count('stored')} stored, ${count('readable')} readable`,
+      readers: `read_uncommitted gets ${gets('read_uncommitted')}, read_committed ${gets('read_committed')}`,
       offsets: sorted(lanes.map(offsets)),
       commits: sorted(all('#groups tbody tr').map(row => cells(row).slice(0, 2).join(' '))),
       transactions: sorted([
@@ -76,14 +78,15 @@ window.visit ??= (() => {
 
   const lists = () => all('#nav li').map(words).join('; ')
 
-  function records() {
-    const row = tr => [tr.dataset.key, words(all('.value .text', tr)[0]), ...all('.badge:not(.same)', tr).map(words)].join(' ')
-    return { records: sorted(all('#rows tbody tr').map(row)), lists: lists() }
-  }
+  const rows = () => all('#rows tbody tr').map(tr =>
+    [tr.dataset.key, words(all('.value .text', tr)[0]), ...all('.badge:not(.same)', tr).map(words)].join(' '))
+
+  const records = () => ({ records: sorted(rows()), lists: lists() })
 
   function group() {
-    const rows = all('[aria-label=Offsets] tbody tr').map(cells)
-    return { commits: sorted(rows.map(([topic, partition, committed]) => `${topic}-${partition} ${committed}`)), lists: lists() }
+    const offsets = all('[aria-label=Offsets] tbody tr').map(cells)
+    const column = i => sorted(offsets.map(row => `${row[0]}-${row[1]} ${row[i]}`))
+    return { commits: column(2), lags: column(4), lists: lists() }
   }
 
   return {
@@ -97,6 +100,7 @@ window.visit ??= (() => {
         dialog: words(all('dialog[open]')[0]), trouble: words(all('#trouble')[0]),
         answer: words(all('.answers li')[0]), refused: all('.answers li')[0]?.classList.contains('bad') ?? false,
         chosen: chosen(), retried: all('#lanes [data-resent]').map(valueOf),
+        doubled: Number(all('#counts [data-doubled]')[0]?.dataset.doubled ?? 0), rows: rows(),
       }
     },
 
@@ -116,7 +120,8 @@ window.visit ??= (() => {
      * @type {(label: string, value: string | boolean) => boolean}
      */
     fill(label, value) {
-      const field = all('label').findLast(e => e.checkVisibility() && words(e.firstChild) === label)?.control
+      const field = all('label').findLast(e => e.checkVisibility() && words(e.firstChild) === label)?.control ??
+        all('select').find(e => e.checkVisibility() && e.ariaLabel === label)
       if (!field) return false
       const property = field.type === 'checkbox' ? 'checked' : 'value'
       field.focus()

@@ -14,8 +14,10 @@ import (
 )
 
 const (
-	visitGroup  = "billing"
-	newestBoxes = 3 // of each log, which fit on the page in any case
+	visitGroup      = "billing"
+	newestBoxes     = 3   // of each log, which fit on the page in any case
+	pageOfRecords   = 100 // the rows that a table loads at first
+	pageTransaction = "page"
 )
 
 // A commandReport is what oncelog's commands print. Without a majority of the brokers, it has only brokers and rules.
@@ -26,7 +28,8 @@ type commandReport struct {
 	Links []string
 	Rules []reportedRule
 
-	records    []reportedRecord
+	records    []reportedRecord // of a read_uncommitted consumer, with the markers
+	readable   []reportedRecord // of a read_committed consumer
 	partitions []struct {
 		Partition int
 		LSO       int `json:"last_stable_offset"`
@@ -91,7 +94,7 @@ func (v *visit) askCommands() (*commandReport, error) {
 		return r, err
 	}
 	var running sync.WaitGroup
-	var errs [4]error
+	var errs [5]error
 	ask := func(i int, into any, args ...string) {
 		running.Go(func() { errs[i] = v.decode(into, append(args, "-b", r.bootstrap(), "--timeout", "3s")...) })
 	}
@@ -99,6 +102,7 @@ func (v *visit) askCommands() (*commandReport, error) {
 	ask(1, &r.partitions, "topic", "describe", topic, "-o", "json")
 	ask(2, &r.commits, "group", "describe", visitGroup, "-o", "json")
 	ask(3, &r.transactions, "txn", "list", "-o", "json")
+	ask(4, &r.readable, "consume", topic, "-e", "--json", "--schema-registry", "none")
 	running.Wait()
 	return r, errors.Join(errs[:]...)
 }
@@ -146,7 +150,17 @@ func (r *commandReport) hasTopic() bool { return r.responds() && len(r.partition
 func (r *commandReport) hasRecords() bool { return r.responds() && len(r.records) > 0 }
 
 func (r *commandReport) hasOpenTransaction() bool {
-	return r.responds() && len(r.transactions) > 0 && r.transactions[0].State == "Ongoing"
+	return r.responds() && r.stateOfPage() == "Ongoing"
+}
+
+// stateOfPage returns the state of the page's transaction, or "".
+func (r *commandReport) stateOfPage() string {
+	for _, t := range r.transactions {
+		if t.ID == pageTransaction {
+			return t.State
+		}
+	}
+	return ""
 }
 
 var timesOfRule = regexp.MustCompile(` times=(\w+)`)
@@ -159,13 +173,27 @@ func (r *commandReport) waiting() []reportedRule {
 	})
 }
 
-// outcome returns the state of a record. The values of transactional records begin with txn, and only the page has transactions.
+// log returns the records and markers of a partition.
+func (r *commandReport) log(partition int) []reportedRecord {
+	return selected(r.records, func(record reportedRecord) bool { return record.Partition == partition })
+}
+
+// outcome returns the state of a record. The values in the page's transactions begin with txn. None of them ends during a burst, so
+// the next marker after a transactional record of a burst is its own.
 func (r *commandReport) outcome(record reportedRecord) string {
-	if !strings.HasPrefix(record.Value, "txn") {
+	isOfBurst := strings.HasPrefix(record.Value, burstTransaction)
+	if !isOfBurst && !strings.HasPrefix(record.Value, "txn") {
 		return "plain"
 	}
+	burstIsOpen := isOfBurst
 	for _, later := range r.records {
-		if later.Partition == record.Partition && later.Offset > record.Offset && later.Control != "" {
+		switch {
+		case later.Partition != record.Partition || later.Offset <= record.Offset:
+		case later.Control == "":
+			burstIsOpen = burstIsOpen || strings.HasPrefix(later.Value, burstTransaction)
+		case burstIsOpen != isOfBurst:
+			burstIsOpen = false
+		default:
 			return map[string]string{"COMMIT": "committed", "ABORT": "aborted"}[later.Control]
 		}
 	}
@@ -217,26 +245,42 @@ func (r *commandReport) expected(view string) map[string]string {
 	case view == "logs":
 		r.expectLogs(want)
 	case view == "group":
-		want["commits"] = r.committed()
-	default:
-		want["records"] = listOf(r.data(), func(record reportedRecord) string {
-			badge := map[string]string{"aborted": " aborted", "open": " open"}[r.outcome(record)]
-			return fmt.Sprintf("%s:%d@%d %s%s", topic, record.Partition, record.Offset, record.Value, badge)
-		})
+		want["commits"], want["lags"] = r.committed(), r.lags()
+	case len(r.data()) <= pageOfRecords:
+		want["records"] = sortedList(r.rows())
 	}
 	return want
 }
 
+// rows returns the rows of a table with all records.
+func (r *commandReport) rows() (rows []string) {
+	for _, record := range r.data() {
+		badge := map[string]string{"aborted": " aborted", "open": " open"}[r.outcome(record)]
+		rows = append(rows, fmt.Sprintf("%s:%d@%d %s%s", topic, record.Partition, record.Offset, record.Value, badge))
+	}
+	return rows
+}
+
+// lags returns the numbers of records after the group's offsets that are not aborted.
+func (r *commandReport) lags() string {
+	var texts []string
+	for _, c := range r.commits {
+		isLeft := func(record reportedRecord) bool {
+			return record.Offset >= c.Offset && record.Control == "" && r.outcome(record) != "aborted"
+		}
+		if c.Offset >= 0 {
+			texts = append(texts, fmt.Sprintf("%s-%d %d", topic, c.Partition, len(selected(r.log(c.Partition), isLeft))))
+		}
+	}
+	return sortedList(texts)
+}
+
 func (r *commandReport) expectLogs(want map[string]string) {
 	var boxes, offsets, transactions []string
-	readable := 0
 	for _, p := range r.partitions {
 		offsets = append(offsets, fmt.Sprintf("%s-%d %d %d %[4]d", topic, p.Partition, p.LSO, p.HW))
-		log := selected(r.records, func(record reportedRecord) bool { return record.Partition == p.Partition })
+		log := r.log(p.Partition)
 		for i, record := range log {
-			if record.Control == "" && record.Offset < p.LSO && r.outcome(record) != "aborted" {
-				readable++
-			}
 			if i >= len(log)-newestBoxes {
 				what := cmp.Or(strings.ToLower(record.Control), record.Value+" "+r.outcome(record))
 				boxes = append(boxes, fmt.Sprintf("%s-%d@%d %s", topic, p.Partition, record.Offset, what))
@@ -245,11 +289,12 @@ func (r *commandReport) expectLogs(want map[string]string) {
 	}
 	for _, t := range r.transactions {
 		transactions = append(transactions, t.ID+" "+t.State)
-		if t.State == "Ongoing" {
+		if t.ID == pageTransaction && t.State == "Ongoing" {
 			transactions = append(transactions, "Commit") // the button
 		}
 	}
 	want["records"], want["offsets"], want["transactions"] = sortedList(boxes), sortedList(offsets), sortedList(transactions)
-	want["counts"] = fmt.Sprintf("%d stored, %d readable", len(r.data()), readable)
+	want["counts"] = fmt.Sprintf("%d stored, %d readable", len(r.data()), len(r.readable))
+	want["readers"] = fmt.Sprintf("read_uncommitted gets %d, read_committed %d", len(r.data()), len(r.readable))
 	want["commits"] = r.committed()
 }

@@ -40,6 +40,8 @@ var visitSteps = []visitStep{
 	{3, atAnyTime, (*visit).changeRules},
 	{2, (*commandReport).hasTopic, (*visit).produce},
 	{2, (*commandReport).hasTopic, (*visit).seek},
+	{9, (*commandReport).allowsBurst, (*visit).burst},
+	{14, (*commandReport).isLong, (*visit).pageBack},
 }
 
 // oneOf returns a random element.
@@ -114,9 +116,10 @@ func (v *visit) endTransaction() {
 	button := oneOf(v, "Commit", "Commit", "Abort", "Expire", "Bump epoch")
 	v.isDoomed = button == "Expire" || button == "Bump epoch"
 	v.unfold("#faults button[aria-expanded]", "More faults")
+	v.fill("Which transactional id", pageTransaction)
 	v.press("#sending button, #faults button", button, v.clicks())
 	v.expect("the end of the transaction, without an error", func(s visitScreen) bool {
-		state := final(v.report.transactions).State
+		state := v.report.stateOfPage()
 		if strings.Contains(s.Answer, "is open") {
 			return false
 		}
@@ -226,7 +229,7 @@ func (v *visit) deleteOnPage() {
 // chooseBatch opens the details of the newest batch of a partition.
 func (v *visit) chooseBatch() {
 	partition := oneOf(v, v.report.records...).Partition
-	newest := final(selected(v.report.records, func(r reportedRecord) bool { return r.Partition == partition }))
+	newest := final(v.report.log(partition))
 	batch := fmt.Sprintf("batch %s-%d/%d", topic, partition, newest.Offset)
 	v.showLogs()
 	v.tell("choose the %s", batch)
@@ -267,6 +270,7 @@ func (v *visit) restart() {
 	keeps := oneOf(v, true, false, false)
 	v.tell("restart oncelog, with its data: %t", keeps)
 	v.stop()
+	v.restartedAt = len(v.history)
 	if !keeps {
 		v.dir = v.TempDir()
 	}

@@ -37,7 +37,7 @@ var (
 )
 
 const (
-	stepsOfVisit     = 24
+	stepsOfVisit     = 20
 	concurrentVisits = 6                      // they mostly wait for the page's timers
 	agreeTime        = 20 * time.Second       // by a stopwatch; the view of records polls, and a paused broker causes timeouts
 	mostAgreeTime    = 25 * time.Second       // by the clock
@@ -91,6 +91,8 @@ type visit struct {
 	effect   func(visitScreen) *disagreement // checks the result of the current step
 	sentOnce []string                        // the values of records that were sent without a fault
 	isDoomed bool                            // the page's transactional producer is fenced, or has lost its topic
+
+	restartedAt int // the length of history at the last restart
 }
 
 // A visitScreen is what a tab shows.
@@ -104,6 +106,8 @@ type visitScreen struct {
 	Refused                 bool     // the answer is an error
 	Chosen                  string   // the batch whose details are open
 	Retried                 []string // the values that are marked as sent again
+	Doubled                 int      // the duplicates that the headline counts
+	Rows                    []string // of the table of records
 }
 
 // A disagreement is a reason why a step has not settled.
@@ -379,15 +383,19 @@ func (v *visit) falseStatement(s visitScreen) *disagreement {
 			return &disagreement{"statement", value + " is marked as sent again, but no fault has hit it"}
 		}
 	}
-	values := map[string]bool{}
-	for _, record := range v.report.data() {
-		values[record.Value] = true
+	if s.View == "records" {
+		rows := v.report.rows()
+		isUnknown := func(row string) bool { return !slices.Contains(rows, row) }
+		isTrue := len(s.Rows) >= min(len(rows), pageOfRecords) && !slices.ContainsFunc(s.Rows, isUnknown)
+		return lacks(isTrue, "statement", fmt.Sprintf("the table has %q, and the consumer got %q", s.Rows, rows))
 	}
+	known, all := v.duplicates()
 	stored, headline := len(v.report.data()), s.Shown["headline"]
 	isFalse := stored > 0 && strings.HasPrefix(headline, "No record") ||
-		stored > len(values) && strings.Contains(headline, "is stored once") ||
-		stored == len(values) && strings.Contains(headline, " stored twice |")
-	return lacks(!isFalse, "statement", fmt.Sprintf("%d records have %d values, and the headline is %q", stored, len(values), headline))
+		all > 0 && strings.Contains(headline, "is stored once") ||
+		all == 0 && strings.Contains(headline, " stored twice |") ||
+		s.View == "logs" && (s.Doubled < known || s.Doubled > all)
+	return lacks(!isFalse, "statement", fmt.Sprintf("%d of %d records are duplicates, and the headline is %q", all, stored, headline))
 }
 
 // againstNewTab compares two tabs. Without a majority, a new tab cannot read the logs that the old one still shows.
@@ -397,6 +405,9 @@ func (v *visit) againstNewTab(s, witness visitScreen) *disagreement {
 	}
 	if !v.report.hasMajority() {
 		maps.DeleteFunc(witness.Shown, func(kind, _ string) bool { return !slices.Contains([]string{"brokers", "rules", "status"}, kind) })
+	}
+	if s.View == "records" && len(v.report.data()) > pageOfRecords { // a table that was open keeps more rows
+		delete(witness.Shown, "records")
 	}
 	return firstDifference(s.Shown, witness.Shown, "a new tab")
 }

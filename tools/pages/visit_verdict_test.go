@@ -12,6 +12,7 @@ import (
 func TestAVisitNoticesEachDifference(t *testing.T) {
 	t.Parallel()
 	r := &commandReport{records: []reportedRecord{{Offset: 0, Value: "plain1x"}, {Offset: 1, Value: "plain1x"}, {Offset: 2, Value: "txn2x"}}}
+	r.readable = r.records[:2]
 	err := errors.Join(
 		json.Unmarshal([]byte(`{"nodes": [{"state": "running"}, {"state": "ended"}, {"state": "running"}],
 			"rules": [{"rule": "drop api=Produce times=2", "hits": 1}, {"rule": "drop api=Produce times=1", "hits": 1}]}`), r),
@@ -26,6 +27,7 @@ func TestAVisitNoticesEachDifference(t *testing.T) {
 		"brokers": "1 up; 2 down Start again; 3 up", "rules": "drop api=Produce times=2 hits=1",
 		"records": "orders-0@0 plain1x plain; orders-0@1 plain1x plain; orders-0@2 txn2x open", "counts": "3 stored, 2 readable",
 		"offsets": "orders-0 2 3 3", "commits": "orders-0 1", "transactions": "Commit; page Ongoing",
+		"readers": "read_uncommitted gets 3, read_committed 2",
 	}}
 	check := func(want string, change func(s *visitScreen)) {
 		t.Helper()
@@ -49,4 +51,12 @@ func TestAVisitNoticesEachDifference(t *testing.T) {
 	check("statement", func(s *visitScreen) { s.Retried = []string{"txn2x1"} })
 	check("statement", func(s *visitScreen) { s.Shown["headline"] = "No records yet" })
 	check("statement", func(s *visitScreen) { s.Shown["headline"] = "Each acknowledged record is stored once" })
+	check("statement", func(s *visitScreen) { s.Doubled = 2 })
+	r.records[0].Value, r.records[1].Value = "burst1x1", "burst1x1"
+	if v.falseStatement(correct) == nil {
+		t.Error("a headline without the duplicate of a burst is accepted")
+	}
+	if v.falseStatement(visitScreen{View: "records", Rows: append(r.rows()[1:], "orders:0@0 other")}) == nil {
+		t.Error("a table with a wrong row is accepted")
+	}
 }
