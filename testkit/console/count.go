@@ -1,78 +1,236 @@
 package console
 
-import "github.com/oncelog/oncelog/protocol/record"
+import (
+	"context"
+	"errors"
+	"time"
 
-const (
-	// maxCountedLog is the size in bytes of the largest log whose records a survey counts.
-	maxCountedLog = 8 << 20
-	// countBudget limits the bytes that one survey reads to count records. Each log costs at least minCountCost of it.
-	countBudget, minCountCost = 16 << 20, 16 << 10
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/protocol/logfetch"
+	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
 
-// A logVersion identifies the contents of a log. An append moves the end, a deletion the start, compaction changes the size, and
-// truncation follows a change of the leader epoch.
-type logVersion struct {
-	place
-	start, end, size int64
-	leaderEpoch      int32
+const (
+	// The most bytes of a log that may be left to count, if its leader runs in this process or in another one.
+	maxUncountedHere, maxUncountedElsewhere = 256 << 20, 8 << 20
+	// countBytes and countTime limit the counting for one State or survey, on each broker. The next one continues.
+	countBytes, countTime = 16 << 20, 200 * time.Millisecond
+	// countChunk is the size of one read.
+	countChunk = 512 << 10
+)
+
+// A ledger counts the records of a partition below its high watermark. It reads each batch once, and begins again only if the log
+// may have changed otherwise: with a new leader, or when it has become smaller. It outlasts the connections of an idle Server.
+type ledger struct {
+	tally       *progress.Tally // nil until the leader has reported its offsets
+	leaderEpoch int32
+	start, next int64 // the offsets that tally covers
+
+	size      int64 // of the log in bytes, as last reported
+	leastSize int64 // the size that the log has at least, if it still has all that was read
+	verified  bool  // the last reported size agrees with what was read
+	compacted bool  // some offsets have neither a record nor a marker
+	shrunk    bool  // the log has become smaller since its newest batches were cached
 }
 
-// countRecords sets the exact number of records of each small log whose leader runs in this process. It reads only logs that have
-// changed since the last survey. Those that exceed the budget are left to a later survey.
-func (v *surveyor) countRecords(logs map[TopicAndPart]*led) {
-	counts, budget := map[logVersion]int64{}, int64(countBudget)
-	for _, l := range logs {
-		if !l.known() || l.size < 0 || l.size > maxCountedLog {
+func (c *ledger) restart(p *Partition) {
+	start := p.LogStartOffset
+	*c = ledger{tally: progress.NewRunningTally(start), leaderEpoch: p.LeaderEpoch, start: start, next: start, shrunk: c.shrunk}
+}
+
+// follow adapts c to the offsets that the leader has just reported in p.
+func (c *ledger) follow(p *Partition) {
+	isSameLog := c.tally != nil && c.leaderEpoch == p.LeaderEpoch && c.start <= p.LogStartOffset && c.next <= p.HighWatermark
+	if !isSameLog || c.next < p.LogStartOffset || !c.tally.DeleteBefore(p.LogStartOffset) {
+		c.restart(p)
+	}
+	c.start = p.LogStartOffset
+}
+
+// take counts the complete batches in raw that are new and end before end. raw was read from the offset from.
+func (c *ledger) take(from int64, raw []byte, end int64) {
+	if c.tally == nil || from > c.next {
+		return
+	}
+	for len(raw) > 0 && c.next < end {
+		b, err := record.Peek(raw)
+		if err != nil {
+			return // the last batch of a response may be truncated
+		}
+		raw = raw[b.Size():]
+		switch {
+		case b.BaseOffset() >= end:
+			c.next, c.compacted = end, true
+		case b.NextOffset() > end:
+			return
+		case b.NextOffset() > c.next:
+			c.compacted = c.compacted || b.BaseOffset() > c.next || int64(b.Count()) < b.NextOffset()-b.BaseOffset()
+			c.tally.Add(b)
+			c.next, c.leastSize = b.NextOffset(), c.leastSize+int64(b.Size())
+		}
+	}
+}
+
+// between counts the records from the offset from on, and before to. Offsets that were not read count as committed records.
+func (c *ledger) between(from, to int64) progress.Census {
+	census := progress.Census{Exact: true}
+	if from >= to {
+		return census
+	}
+	if c.tally != nil {
+		census = c.tally.Between(from, to)
+	}
+	unread := max(to-max(from, c.next), 0)
+	census.Committed += unread
+	census.Exact = census.Exact && c.verified && unread == 0
+	return census
+}
+
+// stored returns the number of records between two offsets, with the aborted ones. If exact is false, it is an upper bound.
+func (c *ledger) stored(from, to int64) (records int64, exact bool) {
+	census := c.between(from, to)
+	return min(census.Committed+census.Aborted+census.Open, max(to-from, 0)), census.Exact
+}
+
+// queryCounts counts the records of the partitions that the broker leads. If it does not tell their sizes, the counts are bounds.
+func (n *node) queryCounts(ctx context.Context) error {
+	if len(n.led) == 0 {
+		return nil
+	}
+	err := n.querySizes(ctx)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		err = nil
+	}
+	return errors.Join(err, n.countRecords(ctx))
+}
+
+// countRecords brings the ledgers of the partitions that the broker leads up to their high watermarks, as far as the limits allow.
+// The sizes of the logs must have been queried after all earlier reads.
+func (n *node) countRecords(ctx context.Context) error {
+	var failure error
+	budget, began := countBytes, time.Now()
+	for _, l := range n.led {
+		if !l.known() {
 			continue
 		}
-		version := logVersion{l.place, l.LogStartOffset, l.HighWatermark, l.size, l.LeaderEpoch}
-		count, ok := v.counts[version]
-		if cost := max(l.size, minCountCost); !ok && version.start < version.end && cost <= budget {
-			if replica := v.cfg.Inside.Replica(l.Leader, l.topic, l.partition); replica != nil {
-				budget -= cost
-				count, ok = countBetween(replica, version.start, version.end)
+		replica, c := n.replicaOf(l), l.ledger
+		l.verifyLedger()
+		for l.isWorthCounting(replica != nil) {
+			if l.counting = budget <= 0 || time.Since(began) > countTime; l.counting {
+				break
+			}
+			from := c.next
+			raw, err := n.readChunk(ctx, l, replica)
+			if c.take(from, raw, l.HighWatermark); c.next == from {
+				failure = errors.Join(failure, err)
+				break
+			}
+			budget -= len(raw)
+		}
+		l.counted = c.verified && c.next >= l.HighWatermark
+		if l.counted && replica != nil {
+			if _, _, end := replica.Ends(); end == c.next { // so the size includes no batch that is still to be read
+				c.leastSize = l.size
 			}
 		}
-		if ok {
-			counts[version], l.count, l.counted = count, count, true
-		}
 	}
-	v.counts = counts
+	return failure
 }
 
-// countBetween adds up the records in the batch headers from offset start to end, without transaction markers. ok is false if the
-// log cannot be read to the end, or if start is inside a batch from which compaction has removed records.
-func countBetween(replica Copy, start, end int64) (count int64, ok bool) {
-	for next := start; next < end; {
-		raw, err := replica.Read(next, fetchBytes)
-		if err != nil || len(raw) == 0 {
-			return 0, false // the log was closed or has changed, and the console shows the upper bound
-		}
-		for len(raw) > 0 && next < end {
-			b, err := record.Peek(raw)
-			if err != nil || b.NextOffset() <= next || b.NextOffset() > end {
-				return 0, false
-			}
-			deleted := max(start-b.BaseOffset(), 0)
-			if hasGaps := int64(b.Count()) != b.NextOffset()-b.BaseOffset(); hasGaps && deleted > 0 {
-				return 0, false
-			}
-			if !b.IsControl() {
-				count += int64(b.Count()) - deleted
-			}
-			raw, next = raw[b.Size():], b.NextOffset()
-		}
+// verifyLedger begins the count again if the log has become smaller. Compaction changes no offset, so only the size shows it.
+func (l *led) verifyLedger() {
+	c := l.ledger
+	if l.size >= 0 && l.size < max(c.size, c.leastSize) {
+		c.restart(l.Partition)
+		c.shrunk = true
 	}
-	return count, true
+	c.size, c.verified = max(l.size, c.size), l.size >= 0
+}
+
+// isWorthCounting reports whether the log has batches that are not counted, and not too many.
+func (l *led) isWorthCounting(isHere bool) bool {
+	limit := int64(maxUncountedElsewhere)
+	if isHere {
+		limit = maxUncountedHere
+	}
+	return l.ledger.verified && l.ledger.next < l.HighWatermark && l.size-l.ledger.leastSize <= limit
+}
+
+// replicaOf returns the broker's replica of l, or nil if it is not in this process.
+func (n *node) replicaOf(l *led) Copy {
+	if n.cfg.Inside == nil {
+		return nil
+	}
+	return n.cfg.Inside.Replica(n.id, l.topic, l.partition)
+}
+
+// readChunk returns the batches that follow those in the ledger of l. It returns none if the broker no longer serves them.
+func (n *node) readChunk(ctx context.Context, l *led, replica Copy) ([]byte, error) {
+	if replica != nil {
+		return replica.Read(l.ledger.next, countChunk)
+	}
+	request := logfetch.NewRequest(logfetch.ReadUncommitted, countChunk)
+	logfetch.Add(request, l.topic, l.id, l.partition, l.LeaderEpoch, l.ledger.next, countChunk)
+	response, err := request.RequestWith(ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return nil, kerr.ErrorForCode(response.ErrorCode)
+	}
+	return response.Topics[0].Partitions[0].RecordBatches, nil
 }
 
 // exactCount returns the number of records in the log, including aborted ones, or -1 if it is not known.
 func (l *led) exactCount() int64 {
-	switch {
-	case l.counted:
-		return l.count
-	case l.known() && l.LogStartOffset >= l.HighWatermark:
-		return 0
+	if !l.known() || !l.counted && l.LogStartOffset < l.HighWatermark {
+		return -1
+	}
+	if records, exact := l.ledger.stored(l.LogStartOffset, l.HighWatermark); exact {
+		return records
 	}
 	return -1
+}
+
+// setCounts sets the numbers of the partition that its ledger has. Without a response from the leader, they are as last read.
+func (l *led) setCounts() {
+	c := l.ledger
+	start, stable, end := l.LogStartOffset, l.LastStableOffset, l.HighWatermark
+	if !l.known() {
+		start, stable, end = c.start, c.start, c.next
+	}
+	stored, exact := c.stored(start, end)
+	readable := c.between(start, stable)
+	l.Counts = Counts{
+		End: end, Stored: stored, Replicated: stored, Readable: min(readable.Committed+readable.Open, stored), Open: c.between(start, end).Open,
+		AtMost: !exact || !readable.Exact, Counting: l.counting || c.shrunk && l.counted, Sent: -1, Acknowledged: -1,
+	}
+	if c.compacted {
+		l.compacted = c
+	}
+}
+
+// countNewest adds to the stored records of p those in its batches after the counted ones, which a majority may not have yet.
+func (p *Partition) countNewest() {
+	for _, b := range p.Batches {
+		if b.Base == p.Counts.End {
+			p.Counts.End = b.Last + 1
+			if b.Control == "" {
+				p.Counts.Stored += b.Last + 1 - b.Base
+			}
+		}
+	}
+}
+
+// Kept returns how many of the records that were written from the offset first to last are among the stored ones of p.Counts.
+// It is valid only during a call of Config.Copies.
+func (p *Partition) Kept(first, last int64) int64 {
+	from, to := max(first, p.LogStartOffset), min(last+1, p.Counts.End)
+	if p.compacted == nil {
+		return max(to-from, 0)
+	}
+	records, _ := p.compacted.stored(from, to)
+	return records
 }

@@ -55,7 +55,7 @@ func TestTheCountOmitsMarkersAndDeletedRecords(t *testing.T) {
 			writeTo(t, shop, 0, 2)
 			succeed(t, shop.EndTransaction(t.Context(), end))
 		}
-		check("with markers and aborted records", 6, false)
+		check("with markers and aborted records", 6, true)
 	})
 }
 
@@ -74,14 +74,20 @@ func TestTheCountFollowsCompaction(t *testing.T) {
 		if count, offsets := countOf(t, r.page); count != 4 || offsets != 4 {
 			t.Fatalf("before compaction: %d records in %d offsets, want 4 in 4", count, offsets)
 		}
+		wantCounts(t, r.page, "before compaction", 4, 4)
 		time.Sleep(20 * time.Minute)
+		wantCounts(t, r.page, "after compaction", 2, 2)
+		if batches := ordersOf(t, r.page).Batches; batches[0].Records != nil && batches[0].Base == 0 {
+			t.Errorf("a removed record is still shown: %+v", batches)
+		}
 		if count, offsets := countOf(t, r.page); count != 2 || offsets != 4 {
 			t.Errorf("after compaction: %d records in %d offsets, want 2 in 4", count, offsets)
 		}
 	})
 }
 
-func TestLargeLogsAndOtherBrokersAreNotCounted(t *testing.T) {
+// A large log takes several refreshes in the broker's process, and is not counted from another one. Until then, its count is a bound.
+func TestLargeLogsAndOtherBrokersHaveBounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		client := connect(t, r.client()...)
@@ -94,13 +100,15 @@ func TestLargeLogsAndOtherBrokersAreNotCounted(t *testing.T) {
 		value := make([]byte, 900_000)
 		_, err := rand.NewChaCha8([32]byte{}).Read(value) // so that it is not compressed
 		succeed(t, err)
-		for _, want := range []int64{6, -1} {
-			for range 5 {
-				succeed(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: value}).FirstErr())
-			}
-			if count, offsets := countOf(t, r.page); count != want {
-				t.Errorf("the count is %d for %d offsets, want %d", count, offsets, want)
-			}
+		for range 25 {
+			succeed(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: value}).FirstErr())
+		}
+		if c := ordersOf(t, r.page).Counts; !c.AtMost || !c.Counting || c.Stored != 26 {
+			t.Errorf("the first state has %+v, want a bound of 26 that will improve", c)
+		}
+		wantCounts(t, r.page, "in the next state", 26, 26)
+		if c := ordersOf(t, outside).Counts; !c.AtMost || c.Counting || c.Stored != 26 {
+			t.Errorf("from another process: %+v, want a bound of 26 that stays", c)
 		}
 	})
 }

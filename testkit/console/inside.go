@@ -51,6 +51,7 @@ func (v *view) addInternals(s *State) {
 				}
 			}
 			v.addLeaderState(&t, p)
+			p.countNewest()
 		}
 	}
 	v.addShareDeliveries(s)

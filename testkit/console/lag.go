@@ -38,20 +38,20 @@ type groupPartition struct {
 	Offset
 	Start    int64    `json:"start"`
 	End      int64    `json:"end"`
-	ExactLag bool     `json:"exact_lag,omitempty"` // each offset of the log has a record, so Lag is exact
-	Skipped  int64    `json:"skipped,omitempty"`   // markers and aborted records near the end, which Lag does not count
+	ExactLag bool     `json:"exact_lag,omitempty"` // Lag and Skipped are exact; otherwise Skipped is a lower bound
+	Skipped  int64    `json:"skipped,omitempty"`   // offsets with a marker, an aborted record or no record, which Lag does not count
 	Blocked  bool     `json:"blocked,omitempty"`   // the next record is in or after an open transaction
 	Clients  []string `json:"clients,omitempty"`   // the client ids of the members that have the partition
 }
 
-// shortLags returns, for each partition in logs, the largest lag of any of groups that is positive and at most
+// shortLags returns, for each partition in logs that is not counted, the largest lag of any of groups that is positive and at most
 // firstStretch offsets. So short a lag may consist only of transaction markers and aborted records.
 func shortLags(groups []Group, logs map[TopicAndPart]*led) map[*led]int64 {
 	wanted := map[*led]int64{}
 	for _, g := range groups {
 		for _, o := range g.Offsets {
 			l := logs[o.TopicAndPart]
-			if !l.known() || o.Committed < 0 {
+			if !l.known() || l.counted || o.Committed < 0 {
 				continue
 			}
 			if lag := l.HighWatermark - max(o.Committed, l.LogStartOffset); lag > 0 && lag <= firstStretch {
@@ -153,7 +153,7 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 	all := make([]groupPartition, 0, len(rows))
 	for at, p := range rows {
 		p.measure(logs[at])
-		p.ExactLag = p.Lag > 0 && g.Type != "share" && logs[at].exactCount() == p.End-p.Start
+		p.ExactLag = p.ExactLag && p.Lag > 0 && g.Type != shareType
 		all = append(all, *p)
 	}
 	slices.SortFunc(all, func(a, b groupPartition) int {
@@ -163,7 +163,7 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 }
 
 // measure computes the group's lag in the partition l, not counting known markers and aborted records, and sets Start,
-// End, Lag, Skipped and Blocked. On entry, Lag is the broker's figure for a share group, or -1.
+// End, Lag, ExactLag, Skipped and Blocked. On entry, Lag is the broker's figure for a share group, or -1.
 func (p *groupPartition) measure(l *led) {
 	reported := p.Lag
 	p.Lag = -1
@@ -175,20 +175,41 @@ func (p *groupPartition) measure(l *led) {
 		return
 	}
 	next := max(p.Committed, p.Start)
-	blocked := next
-	for _, b := range l.Batches {
-		if b.Last >= next && b.Last < p.End && (b.Control != "" || b.Outcome == aborted) {
-			p.Skipped += b.Last + 1 - max(b.Base, next)
-			if b.Base <= blocked {
-				blocked = b.Last + 1
-			}
-		}
+	var first int64 // no committed record is before it
+	if l.counted {
+		first = p.skipCounted(l, next)
+	} else {
+		first = p.skipNewest(l, next)
 	}
 	p.Lag = p.End - next - p.Skipped
 	if reported >= 0 && reported < p.Lag { // a share group is done with records after its start offset
 		p.Lag, p.Skipped = reported, 0
 	}
-	p.Blocked = p.Lag > 0 && l.LastStableOffset >= 0 && blocked >= l.LastStableOffset
+	p.Blocked = p.Lag > 0 && l.LastStableOffset >= 0 && first >= l.LastStableOffset
+}
+
+// skipCounted sets Skipped and ExactLag for the offsets from next on. It returns an offset before which they have no committed record.
+func (p *groupPartition) skipCounted(l *led, next int64) (first int64) {
+	left := l.ledger.between(next, p.End)
+	p.Skipped, p.ExactLag = max(p.End-next-left.Committed-left.Open, 0), left.Exact
+	if l.ledger.between(next, l.LastStableOffset).Committed == 0 {
+		return max(next, l.LastStableOffset)
+	}
+	return next
+}
+
+// skipNewest is like skipCounted, but knows only the newest batches.
+func (p *groupPartition) skipNewest(l *led, next int64) (first int64) {
+	first = next
+	for _, b := range l.Batches {
+		if b.Last >= next && b.Last < p.End && (b.Control != "" || b.Outcome == aborted) {
+			p.Skipped += b.Last + 1 - max(b.Base, next)
+			if b.Base <= first {
+				first = b.Last + 1
+			}
+		}
+	}
+	return first
 }
 
 // summarize sets the group's Progress and its totals Lag, ExactLag, Deleted and Uncommitted from Offsets and Error.

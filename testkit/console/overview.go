@@ -38,7 +38,8 @@ type TopicOverview struct {
 	Partitions int    `json:"partitions"`
 	// Records is the sum of end minus start offsets. It also counts transaction markers, aborted records and compacted records.
 	Records int64 `json:"records"`
-	// Count is the exact number of records, including aborted ones. It is known only for small logs in the console's process.
+	// Count is the exact number of records, including aborted ones. It is -1 until the logs are counted, and
+	// in a console that has not started the brokers.
 	Count int64 `json:"count"`
 	Bytes int64 `json:"bytes"` // of the leaders' logs, without other replicas
 

@@ -88,6 +88,9 @@ func (n *node) queryOffsets(ctx context.Context) error {
 	}
 	for _, l := range n.led {
 		l.LogEndOffset = l.HighWatermark
+		if l.known() {
+			l.ledger.follow(l.Partition)
+		}
 	}
 	return nil
 }

@@ -63,7 +63,8 @@ type Config struct {
 	// History returns the response of /api/history for a record of a topic, without looking for its copies unless copies
 	// is true. It returns nil and no error if the record does not exist. If History is nil, the route is not served.
 	History func(ctx context.Context, topic *TopicOverview, partition int32, offset int64, copies bool) (any, error)
-	// Copies sets Copies, Checked and Mistaken in the batches of a state. It is not called concurrently, and may be nil.
+	// Copies sets what the events show in a state: Doubled, Lost and the Counts from Checked on in its partitions, and Copies, Checked
+	// and Mistaken in their batches. It is not called concurrently, and may be nil.
 	Copies func(ctx context.Context, client *kgo.Client, s *State)
 	// Registry sends a GET request to the schema registry and decodes its JSON. The path is escaped. Registry is nil if
 	// there is no registry.
@@ -107,9 +108,10 @@ type Server struct {
 	idle   *time.Timer
 	newest atomic.Pointer[cachedState]
 
-	lastRead *State        // the newest during which no broker changed its state; guarded by viewMu, and kept when the server is idle
-	surveyor *surveyor     // guarded by viewMu, like view
-	changes  atomic.Uint64 // counts the requests that may have changed the cluster
+	lastRead *State            // the newest during which no broker changed its state; guarded by viewMu, and kept when the server is idle
+	ledgers  map[place]*ledger // guarded by viewMu, and kept when the server is idle
+	surveyor *surveyor         // guarded by viewMu, like view
+	changes  atomic.Uint64     // counts the requests that may have changed the cluster
 }
 
 // A cachedState is a State encoded as JSON, with its time.
@@ -133,6 +135,7 @@ const (
 // New returns a Server for the web console and its JSON API. It opens no connections to the cluster yet.
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, run: rand.Text(), mux: http.NewServeMux(), readers: make(chan struct{}, maxReaders), viewMu: iomutex.New()}
+	s.ledgers = map[place]*ledger{}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.begin = sync.OnceFunc(func() {
 		if cfg.Begin != nil {
@@ -140,6 +143,7 @@ func New(cfg Config) *Server {
 		}
 	})
 	s.mux.HandleFunc("GET /api/state", s.serveState)
+	s.mux.HandleFunc("GET /api/batches", serveJSON(s.batchesBefore))
 	s.mux.HandleFunc("GET /api/events", s.serveEvents)
 	s.handleOverview()
 	s.handleFind()
@@ -324,7 +328,7 @@ func (s *Server) connect() error {
 		if err != nil {
 			return err
 		}
-		s.view = newView(client, &s.cfg)
+		s.view = newView(client, &s.cfg, s.ledgers)
 		s.idle = time.AfterFunc(idleTime, s.closeIdle)
 	}
 	s.idle.Reset(idleTime)

@@ -61,6 +61,48 @@ type Partition struct {
 	Producers        []Producer `json:"producers"`
 	Raft             []Replica  `json:"raft,omitempty"`    // only for brokers in the console's process
 	Readers          []Reader   `json:"readers,omitempty"` // only if events are available
+	Counts           Counts     `json:"counts"`
+	Doubled          []Doubled  `json:"doubled,omitempty"` // the newest batches of the whole log that have copies
+	Lost             []Loss     `json:"lost,omitempty"`    // the newest losses
+
+	compacted *ledger // nil unless compaction has removed records
+}
+
+// Counts are the numbers of records in the whole log of a partition. If its leader does not respond, they are as last read.
+type Counts struct {
+	End        int64 `json:"end"`                // the offset before which the records were counted
+	Stored     int64 `json:"stored"`             // with duplicates and aborted records
+	Replicated int64 `json:"replicated"`         // the records that a read_uncommitted consumer gets
+	Readable   int64 `json:"readable"`           // the records that a read_committed consumer gets
+	Open       int64 `json:"open"`               // the records of open transactions, as far as the log was read
+	AtMost     bool  `json:"at_most,omitempty"`  // not all of the log was read, so stored, replicated and readable are upper bounds
+	Counting   bool  `json:"counting,omitempty"` // the next State will have read more
+
+	Checked      int64 `json:"checked"`      // the stored records of which the events show whether they are duplicates
+	Duplicates   int64 `json:"duplicates"`   // the stored records that are known to repeat another stored one
+	Repeated     int64 `json:"repeated"`     // the records that have such duplicates, in any partition
+	Times        int   `json:"times"`        // how often each of those is stored; 0 if that differs among them
+	Lost         int64 `json:"lost"`         // the acknowledged records that are known to be lost
+	Unanswered   int64 `json:"unanswered"`   // the stored records for which the client is known to have got no response
+	Dropped      int64 `json:"dropped"`      // the records that are known to have been sent with acks=0, and not stored
+	Sent         int64 `json:"sent"`         // the stored, lost and dropped records, without duplicates; -1 if it is not known
+	Acknowledged int64 `json:"acknowledged"` // those of them that a broker has acknowledged; -1 if it is not known
+}
+
+// A Doubled is a batch with records that a retry has stored again.
+type Doubled struct {
+	Base   int64    `json:"base"`
+	Last   int64    `json:"last"`
+	Copies []Repeat `json:"copies"`
+}
+
+// A Loss is a range of acknowledged records that a new leader does not have.
+type Loss struct {
+	Offset      int64  `json:"offset"`
+	LastOffset  int64  `json:"last_offset"`
+	LeaderEpoch int32  `json:"leader_epoch"` // in which they were written
+	Replicated  bool   `json:"replicated"`   // the high watermark had passed them
+	Event       uint64 `json:"n"`            // the event that shows the loss
 }
 
 // A Batch is one record batch as it is stored in the log.

@@ -41,7 +41,6 @@ type survey struct {
 type surveyor struct {
 	*view
 	newest *survey
-	counts map[logVersion]int64 // the records of the logs that the newest survey has counted
 }
 
 func (v *survey) topic(name string) *TopicOverview {
@@ -65,7 +64,7 @@ func (s *Server) connectSurveyor() error {
 		return err
 	}
 	if s.surveyor == nil {
-		s.surveyor = &surveyor{view: newView(s.view.client, &s.cfg)}
+		s.surveyor = &surveyor{view: newView(s.view.client, &s.cfg, s.ledgers)}
 		s.surveyor.limits = limits{maxSurveyPartitions, maxSurveyGroups}
 	}
 	return nil
@@ -135,7 +134,7 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 	}
 	if v.cfg.Inside != nil {
 		v.addShareDeliveries(state)
-		v.countRecords(logs)
+		queryAll(ctx, nodes, func(n *node) []queryStep { return []queryStep{{"counts", n.countRecords}} })
 	}
 	wanted := shortLags(state.Groups, logs)
 	queryAll(ctx, nodes, func(n *node) []queryStep {

@@ -58,6 +58,11 @@ func (t *tail) remember(p *Partition, limit int) {
 // read so far. A partition that the leader does not serve yet keeps its range for the next query.
 func (n *node) queryBatches(ctx context.Context) error {
 	stretch, behind := int64(firstStretch), slices.Clone(n.led)
+	for _, l := range n.led {
+		if l.ledger.shrunk && l.known() {
+			*l.tail, l.ledger.shrunk = tail{}, false
+		}
+	}
 	for range fetchRounds {
 		behind = slices.DeleteFunc(behind, func(l *led) bool { return !l.tail.begin(l.Partition, stretch) })
 		if len(behind) == 0 {
@@ -112,6 +117,7 @@ func (n *node) fetch(ctx context.Context, of []*led) (served []*led, err error) 
 				if p.HighWatermark > l.tail.next {
 					served = append(served, l)
 				}
+				l.ledger.take(l.tail.next, p.RecordBatches, p.HighWatermark)
 				l.tail.take(p.RecordBatches, n.cfg.Text.formatter(l.topic, l.id, l.internal))
 				l.HighWatermark, l.LastStableOffset = max(l.HighWatermark, p.HighWatermark), max(l.LastStableOffset, p.LastStableOffset)
 			}

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -42,7 +43,8 @@ type view struct {
 	limits   limits
 	software string
 	tails    map[place]*tail
-	up       []int32 // the nodes that responded last time
+	ledgers  map[place]*ledger // shared by all views of a Server
+	up       []int32           // the nodes that responded last time
 	readers  readers
 }
 
@@ -53,8 +55,10 @@ type place struct {
 	partition int32
 }
 
-func newView(client *kgo.Client, cfg *Config) *view {
-	return &view{client: client, cfg: cfg, limits: limits{maxPartitions, maxGroups}, software: cfg.Software, tails: map[place]*tail{}}
+func newView(client *kgo.Client, cfg *Config, ledgers map[place]*ledger) *view {
+	return &view{
+		client: client, cfg: cfg, limits: limits{maxPartitions, maxGroups}, software: cfg.Software, tails: map[place]*tail{}, ledgers: ledgers,
+	}
 }
 
 // emptyState returns a State as of now that has only what the configuration determines.
@@ -102,6 +106,7 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	limit := min(max(allBatches/max(len(partitions), 1), fewBatches), maxBatches)
 	for _, l := range partitions {
 		l.tail.remember(l.Partition, limit)
+		l.setCounts()
 	}
 	v.collect(s, nodes)
 	s.Warnings = append(s.Warnings, missingCoordinators(response)...)
@@ -231,6 +236,7 @@ func (v *view) queryNodes(ctx context.Context, s *State, m *kmsg.MetadataRespons
 // layOut creates the topics and partitions of s from the metadata m, up to the configured number of partitions, and
 // adds each partition to the list of its leader among nodes. It returns all these partitions. At the limit, it prefers those of first.
 func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node, first []TopicAndPart) (all []*led) {
+	v.dropLedgers(m)
 	known := map[place]*tail{}
 	topics := topicsInOrder(m.Topics)
 	omitted, left := keepPartitions(topics, first, v.limits.partitions, v.hasRecords), 0
@@ -256,7 +262,10 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node, first [
 			if known[at] == nil {
 				known[at] = new(tail)
 			}
-			l := &led{place: at, internal: t.IsInternal, Partition: one, tail: known[at], size: -1}
+			if v.ledgers[at] == nil {
+				v.ledgers[at] = new(ledger)
+			}
+			l := &led{place: at, internal: t.IsInternal, Partition: one, tail: known[at], ledger: v.ledgers[at], size: -1}
 			all = append(all, l)
 			if n := slices.IndexFunc(nodes, func(n *node) bool { return n.id == p.Leader }); n >= 0 {
 				nodes[n].led = append(nodes[n].led, l)
@@ -270,6 +279,15 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node, first [
 	}
 	slices.SortFunc(s.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
 	return all
+}
+
+// dropLedgers drops the ledgers of the topics that m does not have.
+func (v *view) dropLedgers(m *kmsg.MetadataResponse) {
+	exists := map[place]bool{}
+	for _, t := range m.Topics {
+		exists[place{topic: nameOf(t), id: t.TopicID}] = true
+	}
+	maps.DeleteFunc(v.ledgers, func(at place, _ *ledger) bool { return !exists[place{topic: at.topic, id: at.id}] })
 }
 
 func nameOf(t kmsg.MetadataResponseTopic) string { return protocol.ValueOr(t.Topic, "") }
@@ -339,23 +357,27 @@ type led struct {
 	place
 	internal bool
 	*Partition
-	tail *tail
-	err  error // of ListOffsets
-	size int64 // of the leader's log in bytes, -1 if unknown; only a survey sets it
+	tail   *tail
+	ledger *ledger
+	err    error // of ListOffsets
+	size   int64 // of the leader's log in bytes, -1 if unknown
 
-	counted bool  // a survey has read all its batches
-	count   int64 // the records in them
+	counted  bool // the ledger has all its batches
+	counting bool // it lacks some, which the next query will read
 }
 
 // nodeTimeout limits the time for querying one broker, so that a hanging broker does not hide the results of the others.
 const nodeTimeout = time.Second
 
-// query requests the broker's offsets, batches, producers, transactions and groups in sequence, and stores the results
+// query requests the broker's offsets, batches, producers, transactions, groups and counts in sequence, and stores the results
 // and errors in n. It stops if the broker does not respond.
 func (n *node) query(ctx context.Context) {
 	n.queryEach(ctx, nodeTimeout, []queryStep{
 		{"offsets", n.queryOffsets}, {"batches", n.queryBatches}, {"producers", n.queryProducers}, {"transactions", n.queryTransactions}, {"groups", n.queryGroups},
 	})
+	if !n.silent {
+		n.queryEach(ctx, nodeTimeout, []queryStep{{"counts", n.queryCounts}})
+	}
 }
 
 // A queryStep is one step of querying a broker. about names it in warnings.

@@ -33,7 +33,9 @@
 //	copies.go          has the rule for "this is a copy"
 //	resends.go         finds the records that an application may have sent again after its own timeout
 //	attempts.go        finds what became of batches that were dropped, rejected or taken for retries
-//	record_stored.go   says how often one record is stored; logs_view.go marks the batches in the page's view of logs
+//	record_stored.go   says how often one record is stored
+//	logs_view.go       audits the new writes for the page's view of logs; logs_window.go selects the events that it needs
+//	logs_book.go       keeps the results for whole logs, and counts them
 //
 // For oncelog why orders:0@6 and for clicks on the page, Ask explains one record, event or request:
 //

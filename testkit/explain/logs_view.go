@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -24,73 +25,107 @@ func MarkCopies(events *event.Ring) func(context.Context, *kgo.Client, *console.
 	if events == nil {
 		return nil
 	}
-	return (&logsView{ring: events}).mark
+	return (&logsView{ring: events, books: map[history.PartitionID]*book{}}).mark
 }
 
-// A logsView audits the newest batches for the page's view of logs. It reads each batch once.
+// A logsView audits the writes for the page's view of logs. Each audit covers only a window of the events, and books keep the results
+// for the batches that have left it. So its cost follows the number of new writes, and a finding outlasts its events.
 type logsView struct {
 	ring    *event.Ring
+	window  window
+	books   map[history.PartitionID]*book
 	records map[uint64][]fingerprint // of the last audit, by the number of the append event
+	settled bool                     // the last audit has read all records that it needed
+	stored  map[attemptID]bool       // the attempts whose records an audit has found, in a write that may have left the window
 }
 
-type shownLogs map[console.TopicAndPart]*console.Partition
-
-func (l shownLogs) of(topic string, partition int32) *console.Partition {
-	return l[console.TopicAndPart{Topic: topic, Partition: partition}]
-}
+type shownLogs map[history.PartitionID]*console.Partition
 
 func (v *logsView) mark(ctx context.Context, client *kgo.Client, s *console.State) {
-	ctx, cancel := context.WithTimeout(ctx, markTime)
-	defer cancel()
-	logs, topics := shownLogs{}, map[string]bool{}
+	logs, internal := shownLogs{}, map[string]bool{}
 	for _, t := range s.Topics {
-		topics[t.Name] = !t.Internal
+		internal[t.Name] = t.Internal
 		for i, p := range t.Partitions {
-			if !t.Internal && len(p.Batches) > 0 {
-				logs[console.TopicAndPart{Topic: t.Name, Partition: p.Partition}] = &t.Partitions[i]
+			id := partitionID(t.Name, p.Partition)
+			logs[id] = &t.Partitions[i]
+			if b := v.books[id]; b != nil && b.topicID != "" && b.topicID != t.ID { // the event of its deletion may be gone
+				delete(v.books, id)
+				v.settled = false
 			}
 		}
 	}
-	kept := map[uint64][]fingerprint{}
-	a := audit(history.New(v.eventsOf(logs)), func(topic string) bool { return topics[topic] }, func(writes []*write) error {
-		err := v.load(ctx, client, s, logs.of(writes[0].Topic, writes[0].Partition), writes)
+	if changed := v.window.read(v.ring, internal, v.note); changed || !v.settled {
+		v.audit(ctx, client, s, logs)
+	}
+	for i, t := range s.Topics {
+		if !t.Internal {
+			reportTopic(&s.Topics[i], func(partition int32) *book {
+				b := v.bookOf(partitionID(t.Name, partition))
+				b.topicID = t.ID
+				return b
+			})
+		}
+	}
+}
+
+func (v *logsView) bookOf(id history.PartitionID) *book {
+	if v.books[id] == nil {
+		v.books[id] = &book{doubled: map[int64]*doubled{}}
+	}
+	return v.books[id]
+}
+
+// note applies a new event to the findings of earlier audits.
+func (v *logsView) note(e *event.Event) {
+	if e.Deletes(e.Topic) {
+		maps.DeleteFunc(v.books, func(id history.PartitionID, _ *book) bool { return e.Deletes(id.Topic) })
+	}
+	if end := max(e.Offset, e.LogEndOffset); (e.Kind == event.Append || e.Kind == event.Advance) && end >= 0 {
+		b := v.bookOf(partitionID(e.Topic, e.Partition))
+		if e.LeaderEpoch > b.epoch {
+			b.cut(e, end)
+		}
+		if e.Kind == event.Advance && e.LeaderEpoch == b.epoch {
+			b.replicated = e.HighWatermark
+		}
+	}
+}
+
+// audit audits the window, enters the results in the books, and removes the events that are no longer needed.
+func (v *logsView) audit(ctx context.Context, client *kgo.Client, s *console.State, logs shownLogs) {
+	ctx, cancel := context.WithTimeout(ctx, markTime)
+	defer cancel()
+	kept, awaited := map[uint64][]fingerprint{}, map[*write]bool{} // awaited has the suspects that cannot be read yet
+	a := audit(history.New(v.window.events), func(string) bool { return true }, func(writes []*write) (err error) {
+		p := logs[writes[0].PartitionID()]
+		if p != nil {
+			err = v.load(ctx, client, s, p, writes)
+		}
 		for _, w := range writes {
-			kept[w.N] = w.records
+			if kept[w.N] = w.records; w.records == nil && (p == nil || w.LastOffset >= p.HighWatermark) {
+				awaited[w] = true
+			}
 		}
 		return err
 	})
-	v.records = kept
-	logs.mark(a)
-}
-
-// eventsOf returns the events that an audit of the shown batches needs, and of the searchOffsets before them.
-func (v *logsView) eventsOf(logs shownLogs) (all []event.Event) {
-	requests := map[event.RequestID]bool{}
-	buffer := make([]event.Event, 128)
-	for after, last := uint64(0), v.ring.Last(); after < last && len(logs) > 0; {
-		n, _ := v.ring.Read(after, buffer)
-		for i := range buffer[:n] {
-			e := &buffer[i]
-			if e.Deletes(e.Topic) {
-				all = slices.DeleteFunc(all, func(old event.Event) bool { return old.Topic != "" && e.Deletes(old.Topic) })
-			}
-			id, _ := e.RequestID()
-			needed := e.Kind == event.Fault || e.Kind == event.Broker
-			if e.Kind == event.Append || e.Kind == event.Duplicate {
-				p := logs.of(e.Topic, e.Partition)
-				if needed = p != nil && e.LastOffset >= p.Batches[0].Base-searchOffsets; needed {
-					requests[id] = true
-				}
-			}
-			needed = needed || e.Kind == event.Refused && e.API == kmsg.Produce.Int16() // for the other batches of its request
-			if isResponse := e.Kind == event.Request && requests[id]; needed || isResponse {
-				all = append(all, *e)
-			}
-			after = e.N
+	isOpen := func(w *write) bool { return awaited[w] || a.Unchecked[w.Topic] != "" }
+	staying := v.window.selectFrom(a, func(w *write) bool {
+		p := logs[w.PartitionID()]
+		return isOpen(w) && (p == nil || w.LastOffset >= p.LogStartOffset)
+	})
+	for _, b := range v.books {
+		b.open = findings{}
+	}
+	v.enterWrites(a, staying, isOpen)
+	v.enterCopies(a)
+	v.enterAttempts(a, staying)
+	for id, b := range v.books {
+		if b.limit(); logs[id] == nil && b.isEmpty() { // clients can name any topic
+			delete(v.books, id)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b event.Event) int { return cmp.Compare(a.At, b.At) })
-	return all
+	v.records, v.settled = kept, len(awaited) == 0 && len(a.Unchecked) == 0
+	staying.apply()
 }
 
 // load sets the records of writes to p, from the last audit or else from the leader.
@@ -120,37 +155,97 @@ func (v *logsView) load(ctx context.Context, client *kgo.Client, s *console.Stat
 	return readWrites(ctx, client, topic, unread)
 }
 
-// mark notes the results of an audit in the batches.
-func (l shownLogs) mark(a *Audit) {
-	for _, batch := range a.history.Batches {
-		if b := l.batchOf(batch.Event); b != nil {
-			b.Checked = a.Unchecked[batch.Topic] == ""
-		}
+// findingsOf returns the place for the findings about e, which depends on whether the next audit sees it again.
+func (v *logsView) findingsOf(e *history.Event, staying *selection) *findings {
+	b := v.bookOf(e.PartitionID())
+	if staying.has(e) {
+		return &b.open
 	}
+	return &b.closed
+}
+
+// isOneWay reports whether the request of e has acks=0.
+func isOneWay(e *history.Event) bool {
+	return e.Request != nil && slices.ContainsFunc(e.Request.Events, func(o *history.Event) bool { return o.Action == event.NoResponse })
+}
+
+// enterWrites enters the status of each write, or that it is lost.
+func (v *logsView) enterWrites(a *Audit, staying *selection, isOpen func(*write) bool) {
+	onlyEqual := map[*history.Event]bool{}
 	for _, c := range a.Copies {
-		switch b := l.batchOf(c.later); {
-		case b == nil:
-		case c.proven():
-			b.Copies = append(b.Copies, console.Repeat{Offset: c.Second, Count: c.Count, OfPartition: c.FirstPartition, OfOffset: c.First})
-		default:
-			b.Checked = false
-		}
+		onlyEqual[c.later] = onlyEqual[c.later] || !c.proven()
 	}
-	for _, one := range a.attempts {
-		if !one.isMistaken() {
-			continue
-		}
-		if b := l.batchOf(one.write); b != nil {
-			b.Mistaken++
+	withoutResponse := []history.Failure{history.ResponseLost, history.ClientGaveUp, history.BrokerFailed}
+	for _, writes := range a.writes {
+		for _, w := range writes {
+			f, awaitsResponse := v.findingsOf(w.Event, staying), !isOneWay(w.Event)
+			switch {
+			case w.TruncatedBy == nil:
+				f.add(run{w.Offset, w.LastOffset, w.LeaderEpoch, status{
+					checked: !isOpen(w) && !onlyEqual[w.Event], acknowledged: awaitsResponse && w.Acknowledged,
+					unanswered: awaitsResponse && !w.Acknowledged && slices.Contains(withoutResponse, w.Outcome().Failure),
+				}})
+			case awaitsResponse && isLost(w.Batch):
+				f.lost = append(f.lost, console.Loss{
+					Offset: w.Offset, LastOffset: w.LastOffset, LeaderEpoch: w.LeaderEpoch, Replicated: w.Replicated, Event: max(w.N, w.TruncatedBy.N),
+				})
+			}
 		}
 	}
 }
 
-// batchOf returns the shown batch that the event e has appended, or nil.
-func (l shownLogs) batchOf(e *history.Event) *console.Batch {
-	batches := l.of(e.Topic, e.Partition).Batches
-	if i := slices.IndexFunc(batches, func(b console.Batch) bool { return b.Base == e.Offset && b.LeaderEpoch == e.LeaderEpoch }); i >= 0 {
-		return &batches[i]
+// enterCopies enters the batches that have copies, or were mistaken for others. They stay when their originals leave the window.
+func (v *logsView) enterCopies(a *Audit) {
+	copies, mistaken := map[*history.Event][]console.Repeat{}, map[*history.Event]int{}
+	for _, c := range a.Copies {
+		if c.proven() {
+			repeat := console.Repeat{Offset: c.Second, Count: c.Count, OfPartition: c.FirstPartition, OfOffset: c.First}
+			copies[c.later] = append(copies[c.later], repeat)
+		}
 	}
-	return nil
+	for _, one := range a.attempts {
+		if one.isMistaken() {
+			mistaken[one.write]++
+		}
+	}
+	entry := func(e *history.Event) *doubled {
+		b := v.bookOf(e.PartitionID())
+		if b.doubled[e.Offset] == nil {
+			b.doubled[e.Offset] = &doubled{Base: e.Offset, Last: e.LastOffset, epoch: e.LeaderEpoch}
+		}
+		return b.doubled[e.Offset]
+	}
+	for e, found := range copies {
+		entry(e).Copies = found
+	}
+	for e, n := range mistaken {
+		entry(e).mistaken = max(entry(e).mistaken, n)
+	}
+}
+
+// maxDigests is the number of records up to which an event names all records of a batch.
+const maxDigests = 128
+
+// enterAttempts enters the records that were sent in vain. Only with acks=0 are they known to be sent once.
+func (v *logsView) enterAttempts(a *Audit, staying *selection) {
+	stored := map[attemptID]bool{}
+	for _, one := range a.attempts {
+		id := attemptID{one.N, one.PartitionID()}
+		switch {
+		case one.Result == history.TakenForRetry || one.Partition < 0:
+		case isOneWay(one.Event) && len(one.Records) > 0 && len(one.Records) < maxDigests:
+			v.findingsOf(one.Event, staying).dropped += int64(len(one.Records))
+		case one.fate == fateStored || v.stored[id]:
+			stored[id] = true
+		default:
+			v.findingsOf(one.Event, staying).unsure = true
+		}
+	}
+	v.stored = stored
+}
+
+// An attemptID identifies an attempt across audits.
+type attemptID struct {
+	event uint64
+	history.PartitionID
 }

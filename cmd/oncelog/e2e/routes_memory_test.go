@@ -50,6 +50,7 @@ func heavyCalls() map[string][]heavyCall {
 		"GET /api/group":      nil,
 		"GET /api/subject":    nil,
 		"GET /api/state":      {{target: "/api/state"}},
+		"GET /api/batches":    {{target: "/api/batches?topic=TOPIC&partition=0&before=1000"}},
 		"GET /api/events":     {{target: "/api/events?follow=false"}},
 		"GET /api/why":        {{target: "/api/why?" + questions(500, 1)}, {target: "/api/why?" + questions(500, 1001)}},
 		"GET /api/problems":   {{target: "/api/problems"}},

@@ -148,6 +148,9 @@
  * @property {Producer[]} producers
  * @property {Replica[]} [raft]
  * @property {Reader[]} [readers]
+ * @property {Counts} counts
+ * @property {Doubled[]} [doubled]
+ * @property {Loss[]} [lost]
  */
 
 /**
@@ -221,6 +224,42 @@
  * @property {string} rack
  * @property {number} node
  * @property {number} connection
+ */
+
+/**
+ * @typedef {object} Counts
+ * @property {number} end
+ * @property {number} stored
+ * @property {number} replicated
+ * @property {number} readable
+ * @property {number} open
+ * @property {boolean} [at_most]
+ * @property {boolean} [counting]
+ * @property {number} checked
+ * @property {number} duplicates
+ * @property {number} repeated
+ * @property {number} times
+ * @property {number} lost
+ * @property {number} unanswered
+ * @property {number} dropped
+ * @property {number} sent
+ * @property {number} acknowledged
+ */
+
+/**
+ * @typedef {object} Doubled
+ * @property {number} base
+ * @property {number} last
+ * @property {Repeat[]} copies
+ */
+
+/**
+ * @typedef {object} Loss
+ * @property {number} offset
+ * @property {number} last_offset
+ * @property {number} leader_epoch
+ * @property {boolean} replicated
+ * @property {number} n
  */
 
 /**

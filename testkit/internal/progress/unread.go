@@ -113,6 +113,10 @@ type Tally struct {
 	onlyLast  bool // it keeps only the last span of each list, so that a long log takes no memory
 	Committed []Span
 	Open      map[int64][]Span // by producer ID, for transactions without a marker
+
+	running bool  // see NewRunningTally; the fields below are only for it
+	start   int64 // of the log
+	aborted []Span
 }
 
 var errEnough = errors.New("all that counts was read")
@@ -139,11 +143,13 @@ func (t *Tally) Add(b record.Batch) {
 	if b.IsControl() {
 		if control, ok, err := b.Control(); ok && err == nil && control.Commit {
 			t.Committed = t.extend(t.Committed, t.Open[b.ProducerID()]...)
+		} else if t.running {
+			t.aborted = t.extend(t.aborted, t.Open[b.ProducerID()]...)
 		}
 		delete(t.Open, b.ProducerID())
 		return
 	}
-	held := spansOf(b)
+	held := t.withoutDeleted(spansOf(b))
 	switch {
 	case len(held) == 0 || b.BaseOffset() >= t.End:
 	case b.IsTransactional():
@@ -154,6 +160,9 @@ func (t *Tally) Add(b record.Batch) {
 }
 
 func (t *Tally) extend(spans []Span, more ...Span) []Span {
+	if t.running {
+		return t.join(spans, more)
+	}
 	spans = append(spans, more...)
 	if t.onlyLast && len(spans) > 1 {
 		return append(spans[:0], slices.MaxFunc(spans, func(a, b Span) int { return cmp.Compare(a.Last, b.Last) }))

@@ -86,6 +86,8 @@ var operations = []operation{
 	{"POST /api/records/workers/{worker}/{do}", "Has a worker take, acknowledge or process a record, or commit its offset.",
 		"", nil, nil, "", ""},
 	{"GET /api/state", "Returns what the cluster holds.", "", nil, console.State{}, "/api/state", ""},
+	{"GET /api/batches", "Returns up to 40 batches of a partition that begin before an offset, oldest first.", "topic* partition* before*",
+		nil, []console.Batch{}, "/api/batches?topic=orders&partition=0&before=1", ""},
 	{"GET /api/overview", "Lists all topics, groups and subjects with their counts.", "", nil, console.Overview{}, "/api/overview", ""},
 	{"GET /api/topic", "Returns a topic with its partitions, settings and groups.", "name*", nil, console.TopicOverview{},
 		"/api/topic?name=orders", ""},
