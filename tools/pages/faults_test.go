@@ -189,7 +189,7 @@ const busyServer = `(real => {
 		const response = await real(path, options)
 		if (path !== 'api/state') return response
 		const text = await response.text(), busy = text.includes('"copies"') && left-- > 0
-		const unchecked = (key, value) => key === 'copies' || key === 'checked' ? undefined : value
+		const unchecked = (key, value) => ['copies', 'doubled'].includes(key) || key === 'checked' && value === true ? undefined : value
 		return new Response(busy ? JSON.stringify(JSON.parse(text), unchecked) : text, response)
 	}
 })(window.fetch), 0`

@@ -33,19 +33,19 @@ func TestTheListCountsLikeRecords(t *testing.T) {
 // listModules is the part of a script that imports what is needed to draw the lists.
 const listModules = `
 	const modules = ['store', 'view', 'panels/index', 'dom'].map(name => import('/' + name + '.js'))
-	const [{ Store }, { View }, { index }, { h, show }] = await Promise.all(modules)`
+	const [{ Store }, { View }, { index }, { h, show }] = await Promise.all(modules)
+	const { noCounts } = await import('/totals.js')
+	const counted = (end, more) => ({ ...noCounts, end, stored: end, checked: end, ...more })`
 
 // countsOfLogs is a script that returns what the list says of a log with one batch of four offsets.
 const countsOfLogs = `(async () => {` + listModules + `
-	const listed = (live, overview) => {
+	return [{ stored: 2 }, { stored: 4, at_most: true }].map(counts => {
 		const store = new Store(), list = document.createElement('div')
-		const log = { partition: 0, leader: 1, start: 0, lso: 4, hw: 4, leo: 4, batches: [{ base: 0, last: 3 }] }
-		store.snapshot({ event: 1, live, topics: [{ name: 'prices', partitions: [log] }] })
-		store.counts = new Map(overview && [['prices', { partitions: 1, ...overview }]])
+		const log = { partition: 0, leader: 1, start: 0, lso: 4, hw: 4, leo: 4, batches: [{ base: 0, last: 3 }], counts: counted(4, counts) }
+		store.snapshot({ event: 1, live: true, topics: [{ name: 'prices', partitions: [log] }] })
 		show(list, index(new View(store, '', null)))
 		return list.querySelector('[data-arg=prices]').lastChild.textContent.replace('\u202f', ' ')
-	}
-	return [listed(true, { records: 4, count: 2 }), listed(true, { records: 3, count: 3 }), listed(true, { records: 4, count: -1 }), listed(false)]
+	})
 })()`
 
 // pastStates is a script that returns the leaders and the state of broker 2 after some events that precede the first snapshot.
@@ -82,7 +82,7 @@ const staleLogs = `(async () => {` + listModules + `
 	return ['up', 'down'].map(state => {
 		const store = new Store(), page = document.createElement('div')
 		const log = { partition: 0, leader: 1, start: 0, lso: 0, hw: 0, leo: 0 }
-		const read = { ...log, partition: 1, leader: 2, lso: 1, hw: 1, leo: 1, batches: [{ base: 0, last: 0, checked: true }] }
+		const read = { ...log, partition: 1, leader: 2, lso: 1, hw: 1, leo: 1, batches: [{ base: 0, last: 0 }], counts: counted(1) }
 		store.snapshot({
 			event: 1, live: true, nodes: [{ id: 1, state }, { id: 2, state: 'up' }], topics: [{ name: 't', partitions: [log, read] }],
 		})
@@ -110,7 +110,7 @@ func TestWhatThePageDerives(t *testing.T) {
 		what, script string
 		want         []string
 	}{
-		{"a log that is compacted, has grown, is too large, or is in another process", countsOfLogs, []string{"2", "4", "≤ 4", "≤ 4"}},
+		{"a log that is compacted, and one that is too large", countsOfLogs, []string{"2", "≤ 4"}},
 		{"before a kill, after it, and after a pause", pastStates, []string{"1,2,3 up", "1,-1,3 down", "1,-1,-1 down"}},
 		{"with all coordinators, a paused one, and a missing one", withoutGroups, []string{"No groups yet.", "Not known.", "Not known."}},
 		{"with and without a running leader", staleLogs, []string{

@@ -170,7 +170,7 @@ func (tb *tab) counts(t *testing.T, want string) {
 	tb.until(t, patience, want+" after a reload", equal)
 }
 
-// Markers and aborted records before the newest batches are not counted as readable records. Without events, they are not counted.
+// Markers and aborted records before the newest batches are not counted as readable records.
 func TestCountsOfAbortedTransactions(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -183,7 +183,7 @@ func TestCountsOfAbortedTransactions(t *testing.T) {
 	}
 	tb.counts(t, "50 sent, 50 acknowledged, 50 stored, 2 readable")
 	outside := start(t, "console", "-b", b.Bootstrap, "--listen", "127.0.0.1:0")
-	open(t, browse(t), outside.Console+"/#view=logs", looks[2]).counts(t, "20 stored, 0 readable, in the newest batches")
+	open(t, browse(t), outside.Console+"/#view=logs", looks[2]).counts(t, "50 stored, 2 readable")
 }
 
 // A retry after a lost response counts once, and a record whose producer got an error is not acknowledged.

@@ -20,11 +20,12 @@ const histories = listModules + `
 		return [{ ...request, ...t, kind: 'append', leader_epoch, offset, last_offset: offset }, { ...request, kind: 'request' }]
 	}
 	const batch = (base, leader_epoch, more) => ({ base, last: base, pid: -1, crc: base + 1, checked: true, leader_epoch, ...more })
-	function said({ events, states = ['up', 'up', 'up'], leader, leader_epoch, batches, topic = '' }) {
+	function said({ events, states = ['up', 'up', 'up'], leader, leader_epoch, batches, topic = '', lost = [], found }) {
 		const store = new Store(), page = document.createElement('div'), nodes = states.map((state, i) => ({ id: i + 1, state }))
 		const end = batches.at(-1).last + 1, replicas = nodes.map(node => node.id)
 		const log = { partition: 0, leader, leader_epoch, replicas, isr: replicas, start: 0, lso: end, hw: end, leo: end, batches }
 		const other = { ...log, leader: 2, lso: 0, hw: 0, leo: 0, batches: [] }
+		Object.assign(log, { lost, doubled: batches.filter(b => b.copies), counts: counted(end, { lost: lost.length, ...found }) })
 		const topics = [{ name: 't', partitions: [log] }, ...topic ? [{ name: topic, partitions: [other] }] : []]
 		store.snapshot({ event: 99, live: true, nodes, topics })
 		events.flat().forEach((e, i) => store.add({ ...e, n: i + 1, at: '2027-01-01T00:00:00Z' }))
@@ -37,6 +38,7 @@ const histories = listModules + `
 	}
 	const first = [...elect(1, 1, 0), ...write(1, 1, 0)]
 	const loss = [...first, broker(1, 'isolated'), ...write(1, 1, 1), ...elect(2, 2, 1)]
+	const lost = [{ offset: 1, last_offset: 1, leader_epoch: 1 }]
 	const copy = (offset, of_offset) => batch(offset, 1, { copies: [{ offset, count: 1, of_partition: 0, of_offset }] })`
 
 // The headline, the effect of a failure, the list of topics, the log's title and the events agree, and say only what has happened.
@@ -54,24 +56,25 @@ func TestStatementsFollowFromTheSameFacts(t *testing.T) {
 	}{
 		{
 			"a loss before the old leader is back",
-			`events: loss, states: ['isolated', 'up', 'up'], leader: 2, leader_epoch: 2, batches: [batch(0, 1)]`,
+			`events: loss, lost, states: ['isolated', 'up', 'up'], leader: 2, leader_epoch: 2, batches: [batch(0, 1)]`,
 			[]string{oneLost, moved + " 1 acknowledged record of t-0 was lost (acks=1): only broker 1 had stored it.", "1 lost", "leader: broker 2"},
 		},
 		{
 			"a later outage of the broker that had lost a record",
 			`events: [...loss, broker(1, 'rejoined'), ...elect(1, 3, 1), broker(1, 'killed'), ...elect(3, 4, 1)],
-			states: ['down', 'up', 'up'], leader: 3, leader_epoch: 4, batches: [batch(0, 1)]`,
+			lost, states: ['down', 'up', 'up'], leader: 3, leader_epoch: 4, batches: [batch(0, 1)]`,
 			[]string{oneLost, "Broker 1 was killed. t-0 moved from broker 1 to broker 3 in 0 ms.", "1 lost", "leader: broker 3"},
 		},
 		{
 			"a loss in a topic that is not selected",
-			`events: loss, states: ['isolated', 'up', 'up'], leader: 2, leader_epoch: 2, batches: [batch(0, 1)], topic: 'other'`,
+			`events: loss, lost, states: ['isolated', 'up', 'up'], leader: 2, leader_epoch: 2, batches: [batch(0, 1)], topic: 'other'`,
 			[]string{"No records yet", "Broker 1 was isolated.", "1 lost", "leader: broker 2"},
 		},
 		{
 			"a replicated record that an unclean election has lost",
 			`events: [...first, ...write(1, 1, 1), { ...t, kind: 'advance', node: 1, leader_epoch: 1, hw: 2, leo: 2 }, broker(1, 'isolated'),
-			...elect(2, 2, 1)], states: ['isolated', 'up', 'up'], leader: 2, leader_epoch: 2, batches: [batch(0, 1)]`,
+			...elect(2, 2, 1)], states: ['isolated', 'up', 'up'], leader: 2, leader_epoch: 2, batches: [batch(0, 1)],
+			lost: [{ ...lost[0], replicated: true }]`,
 			[]string{oneLost, moved + " 1 acknowledged record of t-0 was lost.", "1 lost", "leader: broker 2"},
 		},
 		{
@@ -104,7 +107,7 @@ func TestStatementsFollowFromTheSameFacts(t *testing.T) {
 		{
 			"one record with two copies, and one with one",
 			`events: [0, 1, 2, 3, 4].map(offset => write(1, 1, offset)), leader: 1, leader_epoch: 1,
-			batches: [batch(0, 1), copy(1, 0), copy(2, 0), batch(3, 1), copy(4, 3)]`,
+			batches: [batch(0, 1), copy(1, 0), copy(2, 0), batch(3, 1), copy(4, 3)], found: { duplicates: 3, repeated: 2 }`,
 			[]string{
 				"2 records are stored more than once", "3 duplicates", "leader: broker 1",
 				"… is now stored twice in t-0: at offset 0, and again at 1", "… is now stored once more in t-0: at offset 0, and again at 2",

@@ -2,6 +2,7 @@
 import { resultsOf } from './demotopics.js'
 import { stores } from './exchanges.js'
 import { precedes } from './failure.js'
+import { hasAllBatches } from './totals.js'
 import { partitionName } from './words.js'
 /** @import { Event, Partition } from './types.js' */
 
@@ -174,14 +175,14 @@ function clusterOf(view, own) {
 // fateOf adds to a record that a consumer held what the broker has for it: whether the group has committed past it, and the numbers
 // of its results that count, that are in a committed transaction, that were aborted, and that do not count.
 export function fateOf(view, record) {
-  const batches = view.partitions().filter(p => p.topic === resultsOf(view.topic)).flatMap(p => p.batches)
+  const logs = view.partitions().filter(p => p.topic === resultsOf(view.topic)), batches = logs.flatMap(p => p.batches)
   const results = batches.filter(b => b.records?.[0]?.value === `result of offset ${record.offset}`)
   const count = (...outcomes) => results.filter(b => outcomes.includes(b.outcome)).length
   const committed = view.state.groups.find(g => g.id === view.topic)?.offsets[0]?.committed
   const passed = committed > record.offset && batches.every(b => b.control || b.records) // events do not contain the records
   return {
     ...record, committed, passed, results: count('plain', 'committed'), transactional: count('committed'), aborted: count('aborted'),
-    undone: count('aborted', 'open'), lost: passed && record.commit && count('plain', 'committed', 'open') === 0,
+    undone: count('aborted', 'open'), lost: passed && record.commit && logs.every(hasAllBatches) && count('plain', 'committed', 'open') === 0,
   }
 }
 
@@ -191,7 +192,9 @@ const keyOf = (partitions, e) => partitions.find(p => p.partition === e.partitio
 // openOf returns the partitions that have an open transaction.
 const openOf = partitions => partitions.flatMap(p => {
   const open = p.batches.filter(b => b.outcome === 'open')
-  return open.length > 0 ? [{ topic: p.topic, partition: p.partition, base: open[0].base, records: open.length }] : []
+  const beginsEarlier = p.lso >= 0 && p.lso < p.batches[0]?.base // than the batches that the page has
+  const found = beginsEarlier ? { base: p.lso, records: p.counts.open } : { base: open[0]?.base, records: open.length }
+  return found.records > 0 ? [{ topic: p.topic, partition: p.partition, ...found }] : []
 })
 
 // committedIn returns the offset that the topic's group has committed for a partition, or -1.

@@ -1,108 +1,59 @@
-// Counts the records of the partitions that are shown. A total that the logs and the events do not establish is null.
-// A total can include records that compaction has removed since the console read them.
-import { stores } from './exchanges.js'
+// Adds up the server's counts for the partitions that are shown. A total that is not known is null.
 import { recordsIn } from './losses.js'
-import { apiName, partitionName } from './words.js'
 
-const digestLength = 16, maxDigests = 128 // as in record.Batch.Digests
+// noCounts are the counts of a partition of which only events have told so far.
+export const noCounts = {
+  end: 0, stored: 0, replicated: 0, readable: 0, open: 0, checked: 0, duplicates: 0, repeated: 0, times: 0, lost: 0, unanswered: 0,
+  dropped: 0, sent: 0, acknowledged: 0,
+}
 
-const sizeOf = b => b.last - b.base + 1
+const sum = (list, of) => list.reduce((n, one) => n + of(one), 0)
 
 // storedIn returns the number of records of a batch that its partition still has. It is only an upper bound if the log starts
 // inside a compacted batch.
-export const storedIn = (p, b) => Math.min(b.last - Math.max(b.base, p.start) + 1, sizeOf(b) - (b.compacted ?? 0))
+export const storedIn = (p, b) => Math.min(b.last - Math.max(b.base, p.start) + 1, b.last - b.base + 1 - (b.compacted ?? 0))
 
-// totalsOf returns the totals of a view. If partial is set, they cover only the newest batches of some log, or not
-// all partitions.
-// unread counts the partitions that they may not cover, because their leaders did not respond.
-export function totalsOf(view) {
-  const c = {
-    acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0, checked: 0, fresh: 0, unread: 0, partial: false, untold: false,
-  }
-  c.partial = view.topics().some(t => t.omitted) || Boolean(view.state.stale) && view.partitions().length === 0
-  const writes = Map.groupBy(view.exchanges().flatMap(x => stores(x).map(e => ({ x, e }))), ({ e }) => `${partitionName(e)}/${e.offset}`)
-  const appended = Map.groupBy(view.events.filter(e => ['append', 'marker'].includes(e.kind) && e.offset >= 0), partitionName)
-  for (const p of view.partitions()) {
-    const batches = withOlder(p, appended.get(p.name) ?? [])
-    if (!view.isLed(p) || p.hw < 0 && batches.length === 0) c.unread++
-    c.partial ||= (batches[0]?.base ?? p.leo) > p.start
-    c.lost += recordsIn(view.lost(p))
-    const writesOf = (q, b) => writes.get(`${p.topic}-${q.partition}/${b.base}`) ?? []
-    for (const b of batches) if (!b.control) add(c, view, p, b, writesOf)
-  }
-  const known = view.store.live.live && !c.partial && !c.unread && !c.untold, missing = neverStored(view)
+// hasAllBatches reports whether the page has each batch of a log.
+export const hasAllBatches = p => (p.batches[0]?.base ?? p.leo) <= p.start
+
+// totalsOf returns the totals of some topics of a view. unread counts the partitions whose leaders do not respond, so that their counts
+// may be too low, and omitted those that the state lacks. fresh is true if events have told of records that are not counted yet, and
+// uncounted if the view shows an earlier time for which there are no counts.
+export function totalsOf(view, topics = view.topics()) {
+  const logs = topics.flatMap(t => view.logsOf(t)), all = logs.map(p => p.counts)
+  const totals = Object.fromEntries(Object.keys(noCounts).map(name => [name, sum(all, c => c[name])]))
+  const unread = logs.filter(p => !view.isLed(p) || p.hw < 0 && p.batches.length === 0).length
+  const omitted = sum(topics, t => t.omitted ?? 0), uncounted = all.some(c => c.uncounted)
+  const isWhole = !unread && !omitted && !uncounted && !(view.state.stale && logs.length === 0)
+  const ifKnown = name => isWhole && all.every(c => c[name] >= 0) ? totals[name] : null
+  const times = new Set(all.filter(c => c.repeated > 0).map(c => c.times))
   return {
-    ...c, readable: c.unread ? null : c.readable, acked: known ? c.acked + c.lost : null,
-    sent: known && missing !== null ? c.stored - c.doubled + c.lost + missing : null,
+    ...totals, unread, omitted, uncounted, isWhole, partitions: logs.length,
+    atMost: all.some(c => c.at_most), fresh: logs.some(p => p.counts.end < p.leo), times: times.size === 1 ? [...times][0] : 0,
+    sent: ifKnown('sent'), acknowledged: ifKnown('acknowledged'), stored: uncounted ? null : totals.stored,
+    replicated: unread || uncounted ? null : totals.replicated, readable: unread || uncounted ? null : totals.readable,
   }
 }
 
-// repeatsOf returns how many different records have copies in the partitions. times is how often each of them is stored, or null if
-// that differs among them.
-export function repeatsOf(partitions) {
-  const copies = partitions.flatMap(p => p.batches.flatMap(b => b.copies ?? []).map(c => ({ ...c, log: `${p.topic}-${c.of_partition}` })))
-  const frequencies = new Set()
-  let records = 0
-  for (const ofLog of Map.groupBy(copies, c => c.log).values()) {
-    const edges = ofLog.flatMap(c => [[c.of_offset, 1], [c.of_offset + c.count, -1]]).sort(([a], [b]) => a - b)
-    let from = 0, depth = 0 // the records from that offset to the next edge have depth copies each
-    for (const [offset, change] of edges) {
-      if (depth > 0 && offset > from) {
-        records += offset - from
-        frequencies.add(depth + 1)
-      }
-      from = offset
-      depth += change
-    }
+// amount formats one of the totals c that the server may know only as an upper bound.
+export const amount = (c, n) => `${c.atMost && n > 0 ? '≤\u202f' : ''}${n.toLocaleString('en-US')}`
+
+// asOf returns the counts, the copies and the losses of a partition p that is shown as it was after an earlier event. today is the same
+// partition now. The server counts only the present, so there are counts only if the page has the whole log.
+export function asOf(p, today, event) {
+  const lost = (today?.lost ?? []).filter(loss => loss.n <= event)
+  const counts = { ...noCounts, end: p.leo, lost: recordsIn(lost), sent: -1, acknowledged: -1 }
+  if (!hasAllBatches(p)) return { lost, doubled: today?.doubled?.filter(d => d.last < p.leo), counts: { ...counts, uncounted: true } }
+  const records = is => sum(p.batches.filter(b => !b.control && is(b)), b => storedIn(p, b)), doubled = p.batches.filter(b => b.copies)
+  return {
+    lost, doubled,
+    counts: {
+      ...counts, stored: records(() => true), replicated: records(b => b.last < p.hw), open: records(b => b.outcome === 'open'),
+      readable: records(b => b.last < p.lso && b.outcome !== 'aborted'), checked: records(b => b.checked), duplicates: copiesIn(doubled),
+      lost: counts.lost + sum(p.batches, b => (b.last - b.base + 1) * (b.mistaken ?? 0)),
+    },
   }
-  return { records, times: frequencies.size === 1 ? [...frequencies][0] : null }
 }
 
-// add adds a batch to the totals c. writesOf returns the requests that stored a batch of a partition, or found it stored.
-function add(c, view, p, b, writesOf) {
-  const n = storedIn(p, b), doubled = view.twin(p, b)?.count ?? 0
-  c.stored += n
-  if (b.last < p.lso && b.outcome !== 'aborted') c.readable += n
-  c.doubled += doubled
-  c.lost += sizeOf(b) * (b.mistaken ?? 0)
-  if (b.checked) c.checked += n
-  else if (!b.crc && !b.older) c.fresh += n // only an event has told of it so far
-  else if (b.pid < 0) c.untold = true // it may be a retry
-  const acknowledged = (q, batch) => writesOf(q, batch).some(({ x, e }) => x.acknowledged.includes(e))
-  const acked = acknowledged(p, b) ? n - doubled : Math.min(n - doubled, view.copied(p, b, acknowledged))
-  c.acked += acked
-  if (writesOf(p, b).some(({ x }) => x.answerLost)) c.unknown += n - doubled - acked
-  c.untold ||= writesOf(p, b).length === 0
-}
-
-// withOlder returns a partition's batches, preceded by as many older ones as its append and marker events cover without a gap.
-function withOlder(p, events) {
-  const older = [], markers = new Map(p.batches.filter(b => b.control).reverse().map(b => [b.pid, b.control])) // each producer's next
-  let next = p.batches[0]?.base ?? p.leo
-  for (const e of events.toReversed()) {
-    if (e.last_offset !== next - 1 || next <= p.start) continue
-    const control = e.kind === 'marker', aborted = e.txid && markers.get(e.pid) === 'abort'
-    if (control) markers.set(e.pid, e.state)
-    older.push({ base: e.offset, last: e.last_offset, pid: e.pid ?? -1, control, outcome: aborted ? 'aborted' : 'plain', older: true })
-    next = e.offset
-  }
-  return [...older.reverse(), ...p.batches]
-}
-
-// neverStored returns the number of records that clients sent in vain, or null if a later request may have repeated some of them.
-function neverStored(view) {
-  const produces = view.exchanges().filter(x => apiName(x.api) === 'Produce')
-  const identity = e => `${partitionName(e)} ${e.pid} ${e.epoch} ${e.seq}`
-  const stored = new Set(produces.flatMap(stores).filter(e => e.pid >= 0).map(identity))
-  let sum = 0
-  for (const x of produces) {
-    const refused = x.events.filter(e => e.kind === 'refused' && !(e.offset >= 0) || e.served && e.forwarded === 'no')
-    for (const e of refused.length || stores(x).length ? refused : x.events.filter(e => e.kind === 'fault')) {
-      if (stored.has(identity(e))) continue
-      const n = e.digests?.split(':').at(-1).length / digestLength
-      if (!x.oneWay || !(n > 0 && n < maxDigests) || e.digests.includes(' ')) return null
-      sum += n
-    }
-  }
-  return sum
-}
+// copiesIn returns the number of copies in some batches.
+export const copiesIn = batches => sum(batches.flatMap(b => b.copies), c => c.count)

@@ -5,8 +5,8 @@ import { byGroup } from './deliveries.js'
 import { isInternal, makerOf } from './demotopics.js'
 import { echoesOf } from './echoes.js'
 import { exchangesOf } from './exchanges.js'
-import { Losses } from './losses.js'
 import { Scope } from './scope.js'
+import { asOf, noCounts } from './totals.js'
 import { nameOf, notable, partitionName, range } from './words.js'
 
 // A View lasts for one redraw.
@@ -17,7 +17,7 @@ export class View {
   #story
   #leaders = new Map()
   #exchanges
-  #losses
+  #logs = new Map()
   #users
   #deliveries
 
@@ -59,9 +59,18 @@ export class View {
     return maker !== '' && maker !== this.#newestMaker
   }
 
-  partitions() {
-    return this.topics().flatMap(t => [...t.partitions].sort((a, b) => a.partition - b.partition).map(p => ({ ...p, topic: t.name, name: `${t.name}-${p.partition}` })))
+  partitions() { return this.topics().flatMap(t => this.logsOf(t)) }
+
+  // logsOf returns the partitions of a topic in order, each with its name, and with the counts of the time that is shown.
+  logsOf(t) {
+    const { at, live } = this.store, today = p => live.topics.find(u => u.name === t.name)?.partitions.find(q => q.partition === p.partition)
+    const log = p => ({ counts: noCounts, ...p, ...at !== null && asOf(p, today(p), at), topic: t.name, name: `${t.name}-${p.partition}` })
+    if (!this.#logs.has(t)) this.#logs.set(t, t.partitions.toSorted((a, b) => a.partition - b.partition).map(log))
+    return this.#logs.get(t)
   }
+
+  // doubledIn returns the batches with copies in the topic of a partition, each with its own partition.
+  #doubledIn(p) { return this.logsOf(this.state.topics.find(t => t.name === p.topic)).flatMap(q => (q.doubled ?? []).map(x => ({ q, x }))) }
 
   // isLed reports whether a partition has a leader that is up. Otherwise the state has what was last read, which can lack records.
   isLed(p) { return p.leader >= 0 && !this.state.nodes.some(n => n.id === p.leader && n.state !== 'up') }
@@ -94,16 +103,15 @@ export class View {
     const copies = new Map()
     let appends = null // by partition and offset
     for (const p of this.partitions()) {
-      for (const b of p.batches) {
-        const twin = this.twin(p, b)
-        if (!twin) continue
+      for (const b of p.doubled ?? []) {
+        const twin = this.twin(p, b), known = p.batches.find(x => x.base === b.base)
         appends ??= new Map(this.events.filter(e => e.kind === 'append').map(e => [`${partitionName(e)}/${e.offset}`, e]))
         const came = appends.get(`${p.name}/${b.base}`)
         if (!came) continue
-        const what = twin.count > 1 ? `${twin.count} records are` : `${twin.whole ? nameOf(b) : 'One record'} is`
+        const what = twin.count > 1 ? `${twin.count} records are` : `${twin.whole && known ? nameOf(known) : 'One record'} is`
         const often = this.#hasOtherCopy(p, b, other => appends.get(other)?.n > came.n) ? 'once more' : 'twice'
         const text = `${what} now stored ${often} in ${p.name}: at offset ${twin.of}, and again at ${twin.at}`
-        copies.set(came, [{ ...came, kind: 'copy', about: `batch ${p.name}/${b.base}`, text }])
+        copies.set(came, [{ ...came, kind: 'copy', about: known && `batch ${p.name}/${b.base}`, text }])
       }
     }
     return copies
@@ -113,8 +121,7 @@ export class View {
   #hasOtherCopy(p, b, isLater) {
     const overlaps = c => b.copies.some(own =>
       own.of_partition === c.of_partition && own.of_offset < c.of_offset + c.count && c.of_offset < own.of_offset + own.count)
-    return this.state.topics.find(t => t.name === p.topic).partitions
-      .some(q => q.batches.some(x => x !== b && x.copies?.some(overlaps) && !isLater(`${p.topic}-${q.partition}/${x.base}`)))
+    return this.#doubledIn(p).some(({ q, x }) => x !== b && x.copies.some(overlaps) && !isLater(`${q.name}/${x.base}`))
   }
 
   #inScope() { return this.#scope ??= new Scope(this) }
@@ -149,8 +156,8 @@ export class View {
     return client || this.events.findLast(e => e.member === id && e.client)?.client || id || 'a worker'
   }
 
-  // lost returns the events of a partition's batches that were acknowledged, but that its new leader does not have.
-  lost(p) { return (this.#losses ??= new Losses(this.events, this.exchanges())).of(p) }
+  // lost returns the ranges of a partition's records that were acknowledged, but that its new leader does not have.
+  lost(p) { return p.lost ?? [] }
 
   // resent returns how often a batch was resent and recognized as a duplicate.
   resent(p, b) {
@@ -175,10 +182,9 @@ export class View {
     }
   }
 
-  // copied returns how many copies the records of a batch have in the batches for which counts(partition, batch) is true.
-  copied(p, b, counts = () => true) {
-    const all = this.state.topics.find(t => t.name === p.topic).partitions
-      .flatMap(q => q.batches.flatMap(x => x.copies && counts(q, x) ? x.copies : []))
+  // copied returns how many copies the records of a batch have.
+  copied(p, b) {
+    const all = this.#doubledIn(p).flatMap(({ x }) => x.copies)
     const shared = c => Math.max(0, Math.min(b.last + 1, c.of_offset + c.count) - Math.max(b.base, c.of_offset))
     return all.filter(c => c.of_partition === p.partition).reduce((n, c) => n + shared(c), 0)
   }

@@ -1,28 +1,26 @@
 // The same records, read twice: what a consumer gets depends on its isolation.level.
 import { h } from '../dom.js'
 import { lookOf } from '../producers.js'
-import { storedIn } from '../totals.js'
+import { amount, storedIn, totalsOf } from '../totals.js'
 import { plural } from '../words.js'
 
 const maxRows = 15, fewest = 3
 
 export function readers(view) {
-  const full = view.partitions().filter(p => p.batches.some(b => !b.control))
-  if (full.length === 0) return h('p', { class: 'soft' }, 'No records yet.')
+  const full = view.partitions().filter(p => p.batches.some(b => !b.control)), c = totalsOf(view)
+  if (full.length === 0 && !c.stored) return h('p', { class: 'soft' }, c.isWhole ? 'No records yet.' : 'The records are not known.')
   const each = Math.max(fewest, Math.floor(maxRows / full.length))
-  const total = { uncommitted: 0, committed: 0 }
-  for (const p of full) {
-    for (const b of p.batches) {
-      if (b.control) continue
-      const n = storedIn(p, b)
-      if (!waits(p, b)) total.uncommitted += n
-      if (!hidden(p, b)) total.committed += n
-    }
-  }
-  const head = (level, n) => h('th', { scope: 'col', 'data-level': level, 'data-records': n }, h('b', {}, level), ` gets ${plural(n, 'record')}`)
-  return h('table', { class: 'readers' },
-    h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Offset'), head('read_uncommitted', total.uncommitted), head('read_committed', total.committed))),
-    h('tbody', {}, full.slice(0, maxRows / fewest).flatMap(p => recordsOf(p).slice(-each).map(r => row(p, r)))))
+  const listed = full.slice(0, maxRows / fewest).flatMap(p => recordsOf(p).slice(-each).map(r => ({ p, r })))
+  const isCut = c.uncounted || listed.reduce((n, { r }) => n + (r.count ?? 1), 0) < c.stored
+  const gets = n => n !== null && ` gets ${amount(c, n)} ${n === 1 ? 'record' : 'records'}`
+  const head = (level, n) => h('th', { scope: 'col', 'data-level': level, 'data-records': n }, h('b', {}, level), gets(n))
+  return [
+    h('table', { class: 'readers' },
+      h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Offset'), head('read_uncommitted', c.replicated), head('read_committed', c.readable))),
+      h('tbody', {}, listed.map(({ p, r }) => row(p, r)))),
+    (isCut || c.omitted > 0) && h('p', { class: 'soft' }, 'The table lists only some of the newest records.',
+      c.omitted > 0 && ` The numbers cover ${c.partitions} of ${c.partitions + c.omitted} partitions.`),
+  ]
 }
 
 // recordsOf returns a partition's records, each with its batch. For long batches, only the first few are known.
@@ -30,7 +28,7 @@ function recordsOf(p) {
   return p.batches.filter(b => !b.control).flatMap(b => {
     const known = (b.records ?? []).filter(r => r.offset >= p.start)
     const more = storedIn(p, b) - known.length, offset = known.length ? known.at(-1).offset + 1 : Math.max(b.base, p.start)
-    return [...known.map(r => ({ ...r, b })), ...more > 0 ? [{ offset, key: '', value: `… ${plural(more, 'record')}`, b }] : []]
+    return [...known.map(r => ({ ...r, b })), ...more > 0 ? [{ offset, key: '', value: `… ${plural(more, 'record')}`, count: more, b }] : []]
   })
 }
 

@@ -1,16 +1,18 @@
 // The list of events in words, newest first, and the details of the selected item.
 import { h } from '../dom.js'
 import { linesOf, withoutMemberIds } from '../lines.js'
+import { pageOf } from '../paging.js'
 import { userOf, writerOf } from '../producers.js'
 import { apiName, clock, errorMeaning, errorName, plural, records } from '../words.js'
 import { why } from '../why.js'
 import { cellOf, rowsOf } from './shares.js'
 
 const maxLines = 40, maxSteps = 100
+const allEvents = 3000 // up to this number, the page has each event; see history in feed.js
 
 export function story(view) {
   const lines = linesOf(view.story()).slice(-maxLines).reverse()
-  if (lines.length === 0) return h('p', { class: 'soft' }, 'No events yet.')
+  if (lines.length === 0) return h('p', { class: 'soft' }, view.store.last > allEvents ? 'Nothing special among the newest events.' : 'No events yet.')
   const plain = withoutMemberIds(view.events, view.state.groups)
   const time = e => h('time', {}, clock(e.at).slice(0, 8))
   const one = e => h('li', { 'data-key': e.n, class: toneOf([e]) },
@@ -53,7 +55,10 @@ const kinds = {
     return [words((x.batch ?? x.events[0]).text, said), login(x), fold(x.events), back(x.n)]
   },
   batch(view, name) {
-    for (const p of view.partitions()) for (const b of p.batches) if (name === `${p.name}/${b.base}`) return batch(view, p, b)
+    const p = view.partitions().find(one => name.startsWith(`${one.name}/`)), isIt = b => name === `${p.name}/${b.base}`
+    if (!p) return null
+    const { batches } = p.batches.some(isIt) ? p : pageOf(view, p), b = batches.find(isIt)
+    return b && batch(view, { ...p, batches }, b)
   },
 }
 

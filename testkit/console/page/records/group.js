@@ -46,7 +46,7 @@ function describe(group, error, status) {
           offsets.map(row)),
         h('p', { class: 'soft small' }, share ? 'The group is done with all records before its start offset, or began after them. '
           : 'The committed offset is the next one that the group reads. It does not prove that earlier records were processed. ',
-        'Lag counts offsets, so a long one can include transaction markers, aborted records and compacted records.'),
+        offsets.some(o => o.lag > 0 && !o.exact_lag) && 'A lag with ≤ can include markers, aborted records and compacted records.'),
       ],
     h('h3', { 'data-key': 'members' }, 'Members'),
     clients.length ? table('Members', ['Client', 'Partitions', 'Member id'],
@@ -76,7 +76,8 @@ function notes(o) {
     o.committed > o.end && 'The offset is beyond the end of the log.',
     o.committed < o.start &&
       `Not counted: ${counted(o.start - o.committed, 'offset')} deleted before the group committed that far.`,
-    o.skipped > 0 && `Not counted: ${counted(o.skipped, 'offset')} with a transaction marker or an aborted record.`,
+    o.skipped > 0 && `Not counted: ${o.exact_lag || o.lag === 0 ? '' : 'at least '}${counted(o.skipped, 'offset')} ` +
+      'with a transaction marker, or with an aborted or compacted record.',
     o.blocked && 'read_committed consumers wait for an open transaction.',
     held > 0 && `Members hold ${o.more ? 'at least ' : ''}${counted(held, 'record')}.`,
   ]

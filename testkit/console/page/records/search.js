@@ -70,7 +70,8 @@ export function headline(listing, { q, topic, partition }, twins) {
 export function extent(listing, { topic, partition }) {
   const { run, searched, total, warnings } = listing
   const of = partition !== null ? ` of partition ${partition}` : topic ? ` of ${topic}` : ' of all topics'
-  const part = total > 0 ? `${number(searched)} of ${counted(Math.max(total, searched), 'record')}` : counted(searched, 'record')
+  const hasTotal = total > searched && warnings.length === 0 // it counts offsets, and none of a partition that cannot be read
+  const part = hasTotal ? `${number(searched)} of at most ${counted(total, 'record')}` : counted(searched, 'record')
   if (run.running) return total > 0 ? `Searching: ${part}…` : 'Searching…'
   if (!run.end && run.error) return `The search broke off after ${part}: ${run.error}.`
   if (!run.end) return `You stopped the search after ${part}.`
