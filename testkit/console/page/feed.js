@@ -1,5 +1,4 @@
 // Keeps the page's state current: it loads a snapshot, and then applies events to it.
-import { isUserTopic } from './demotopics.js'
 import { showsRecords } from './records/address.js'
 import { ask, listen as listenTo } from './server.js'
 
@@ -9,10 +8,6 @@ const refreshAfter = 250
 
 // restAfter is the polling interval in ms for a cluster without events, such as one behind `oncelog console`.
 const restAfter = 2000
-
-// countAfter is the time in ms for which the logs must be unchanged before their records are counted. The server reuses an overview
-// for a second.
-const countAfter = 1100
 
 // maxRechecks limits the snapshots after the last event that are requested because the previous one was incomplete. Some gaps last:
 // for example, the server can never check a batch that is older than its events.
@@ -25,7 +20,6 @@ const history = 3000
 export async function follow(store, rulesChanged) {
   let timer = 0, asking = false, again = false, asked = 0, rechecks = 0
   let source = null, run // the stream of events, and the run of oncelog to which it belongs
-  const countSoon = counter(store)
 
   async function refresh() {
     if (showsRecords()) return
@@ -36,13 +30,12 @@ export async function follow(store, rulesChanged) {
       store.snapshot(await ask('GET', 'api/state'))
       store.connected(true)
       listenIfSeen()
-      countSoon()
     } catch (error) {
       store.connected(false, error.message)
     }
     asking = false
     if (store.lost || !store.live.live) later(restAfter)
-    else if (again || catchesUp(store.live)) soon()
+    else if (again || catchesUp(store.live) || isCounting(store.live)) soon()
     else if (isIncomplete(store.live) && rechecks++ < maxRechecks) soon()
     again = false
   }
@@ -107,27 +100,12 @@ export async function follow(store, rulesChanged) {
   addEventListener('hashchange', listenIfSeen)
 }
 
-// counter returns a function that fetches the exact numbers of records once the user's logs have changed and come to rest.
-function counter(store) {
-  let known = '', timer = 0
-  async function count() {
-    if (store.live.stale) return known = '' // the next snapshot from a broker asks again
-    const { topics } = await ask('GET', 'api/overview').catch(() => ({})) // the header reports a server that fails
-    store.counts = new Map(topics?.map(t => [t.name, t]))
-    store.changed()
-  }
-  return () => {
-    const logs = store.live.topics.filter(isUserTopic).flatMap(t => t.partitions.filter(p => p.leo > 0).map(p => [t.id, p.start, p.hw]))
-    if (!store.live.live || store.live.saved || String(logs) === known) return
-    known = String(logs)
-    clearTimeout(timer)
-    timer = setTimeout(count, countAfter)
-  }
-}
-
 // catchesUp reports whether a replica is behind. No event reports when it has caught up.
 const catchesUp = state =>
   !state.stale && state.topics.some(t => t.partitions.some(p => p.raft?.some(r => r.role === 'follower' && r.leo < p.leo)))
+
+// isCounting reports whether the server has not read all of a long log yet.
+const isCounting = state => !state.stale && state.topics.some(t => t.partitions.some(p => p.counts?.counting))
 
 // isIncomplete reports whether another snapshot may add something, although no further event will ask for one.
 const isIncomplete = state => isBehind(state) || hasFailedQuery(state) || hasUnchecked(state)

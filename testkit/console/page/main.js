@@ -25,6 +25,7 @@ import { held, wire } from './panels/wire.js'
 import { announce } from './announce.js'
 import { hasLocks } from './deliveries.js'
 import { linked, remember } from './link.js'
+import * as paging from './paging.js'
 import * as player from './player.js'
 import { press } from './press.js'
 import { parseRecord, showsRecords } from './records/address.js'
@@ -52,7 +53,7 @@ const parts = { cluster, sending, course, saving }
 
 function draw() {
   if (showsRecords()) return drawAroundRecords()
-  if (page.sought && page.ready && store.fresh) chooseRecord()
+  if (page.sought && page.ready && store.fresh) attempt(chooseRecord)
   const run = page.running, focused = document.activeElement, log = focused.closest('.lane')
   if (run) store.seekTime(run.moment)
   const view = new View(store, page.topic, page.chosen)
@@ -72,7 +73,7 @@ function draw() {
   if (!run) announce(view) // a demo has its own narration
   // The browser removes the focus from an element that is moved. If the focused batch is no longer drawn, the oldest batch of its log
   // gets the focus.
-  const heir = focused.isConnected ? focused : log?.querySelector('[data-do]')
+  const heir = focused.isConnected ? focused : log?.querySelector('g[data-do]')
   if (heir && heir !== document.activeElement) heir.focus({ preventScroll: true })
 }
 
@@ -93,13 +94,14 @@ function drawAroundRecords() {
 }
 
 // chooseRecord shows the details of the batch with the record that a link names.
-function chooseRecord() {
-  const { topic, partition, offset } = page.sought
+async function chooseRecord() {
+  const { topic, partition, offset } = page.sought, name = `${topic}-${partition}`
   const log = store.live.topics.find(t => t.name === topic)?.partitions.find(p => p.partition === partition)
-  const batch = log?.batches.find(b => b.base <= offset && offset <= b.last)
-  page.sought = null
-  page.chosen = batch ? `batch ${topic}-${partition}/${batch.base}` : null
-  if (!batch) page.trouble = `This view has only the newest batches of ${topic}-${partition}, and offset ${offset} is not among them.`
+  const hasIt = b => b.base <= offset && offset <= b.last
+  page.sought = page.chosen = null
+  const batch = log?.batches.find(hasIt) ?? (log && await paging.turnTo(store, name, [offset + 1]))?.find(hasIt)
+  if (batch) page.chosen = `batch ${name}/${batch.base}`
+  else throw new Error(`This view has no batch of ${name} at offset ${offset}.`)
 }
 
 function drawPanels(view) {
@@ -129,6 +131,7 @@ function drawPanels(view) {
 const does = {
   ...faulting,
   ...copied.actions,
+  ...paging.actions,
   choose(what) { page.chosen = page.chosen === what ? null : what },
   unchoose() {
     const opener = [...document.querySelectorAll('[data-do=choose]')].find(e => e.dataset.arg === page.chosen)
@@ -246,6 +249,7 @@ async function followRules() {
 function forget(topic) {
   const isEnded = one => !topic || one?.topic === topic
   forgetAnswers()
+  paging.forgetPlaces(topic)
   if ([sending.reading(), ...sending.answers].some(isEnded)) sending.forget()
   if (page.played?.steps.some(isEnded)) page.played = null
   if (!topic || page.chosen?.includes(`${topic}-`)) page.chosen = null

@@ -24,7 +24,6 @@ export class Store {
   lost = '' // the error if the server does not respond
   loaded = false
   fresh = false // whether a snapshot came since the view of logs was last left
-  counts = new Map() // the topics of the newest overview, by name
   finding = null // the problem that a saved page presents, and where it is
   #snapshots = [{ event: 0, state: nothing }]
   #pending = new PendingOffsets()
@@ -170,7 +169,8 @@ export class Store {
   }
 
   #tellEnd(topic) {
-    for (const map of [this.counts, this.#ages]) topic ? map.delete(topic) : map.clear()
+    if (topic) this.#ages.delete(topic)
+    else this.#ages.clear()
     if (!topic) this.seek(null)
     for (const listener of this.#endListeners) listener(topic)
   }

@@ -3,7 +3,7 @@
 import { isInternal, makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { View } from '../view.js'
-import { storedIn } from '../totals.js'
+import { amount, totalsOf } from '../totals.js'
 import { plural } from '../words.js'
 /** @import { Group, State, Topic } from '../types.js' */
 
@@ -117,9 +117,6 @@ const row = (action, name, label, current, brief) =>
     ),
   )
 
-/** @type {<T>(list: T[], of: (one: T) => number) => number} */
-const sum = (list, of) => list.reduce((n, one) => n + of(one), 0)
-
 /**
  * briefOfTopic returns the worst problem of a topic, or else the number of its records.
  * @param {View} view of all topics
@@ -127,40 +124,16 @@ const sum = (list, of) => list.reduce((n, one) => n + of(one), 0)
  * @returns {Brief}
  */
 function briefOfTopic(view, topic) {
-  const { name, partitions } = topic
-  const batches = partitions.flatMap(p => p.batches)
-  const dropped = partitions.flatMap(p => view.lost({ ...p, name: `${name}-${p.partition}` }))
-  const lost = sum(dropped, e => e.last_offset - e.offset + 1) + sum(batches, b => (b.last - b.base + 1) * (b.mistaken ?? 0))
-  const copies = sum(batches, b => sum(b.copies ?? [], c => c.count))
-  if (lost) return { text: `${lost} lost`, tone: 'bad' }
-  if (partitions.some(p => p.leader < 0)) return { text: 'no leader', tone: 'bad' }
-  if (copies) return { text: plural(copies, 'duplicate'), tone: 'note', title: 'Among the newest batches' }
-  if (partitions.some(p => p.hw < 0 || !view.isLed(p))) return { text: 'unknown', tone: 'note' }
-  if (batches.some(b => b.outcome === 'open')) return { text: 'in transaction', tone: 'note', title: 'A transaction is open.' }
-  return countOf(view, topic)
-}
-
-/**
- * countOf returns the number of a topic's records. The server's count goes first, because batches do not show what compaction removed.
- * @param {View} view
- * @param {Topic} topic
- * @returns {Brief}
- */
-function countOf({ store }, topic) {
   const { partitions } = topic
-  const offsets = sum(partitions, p => p.leo - p.start)
-  /** @type {(n: number) => Brief} */
-  const exactly = n => ({ text: n.toLocaleString('en-US'), tone: 'soft', title: 'Stored records' })
-  const counted = store.counts.get(topic.name)
-  const isCurrent = counted?.partitions === partitions.length && counted.records === offsets
-  if (isCurrent && counted.count >= 0) return exactly(counted.count)
-  if (!isCurrent && topic.omitted) return { text: 'unknown', tone: 'note', title: 'Not all partitions are shown.' }
-  const hasAllBatches = partitions.every(p => (p.batches[0]?.base ?? p.leo) <= p.start)
-  const awaitsCount = store.live.live && !topic.internal && !isCurrent
-  if (offsets === 0 || (hasAllBatches && awaitsCount)) {
-    return exactly(sum(partitions, p => sum(p.batches, b => (b.control ? 0 : storedIn(p, b)))))
-  }
-  return { text: `≤\u202f${offsets.toLocaleString('en-US')}`, tone: 'soft', title: 'Records, counted by their offsets' }
+  const c = totalsOf(view, [topic])
+  if (c.lost) return { text: `${c.lost} lost`, tone: 'bad' }
+  if (partitions.some(p => p.leader < 0)) return { text: 'no leader', tone: 'bad' }
+  if (c.duplicates) return { text: plural(c.duplicates, 'duplicate'), tone: 'note', title: 'Among the records that were checked' }
+  if (partitions.some(p => p.hw < 0 || !view.isLed(p))) return { text: 'unknown', tone: 'note' }
+  if (partitions.some(p => p.lso < p.hw)) return { text: 'in transaction', tone: 'note', title: 'A transaction is open.' }
+  if (c.omitted) return { text: 'unknown', tone: 'note', title: 'Not all partitions are shown.' }
+  if (c.uncounted) return { text: '', tone: 'soft' }
+  return { text: amount(c, c.stored), tone: 'soft', title: c.atMost ? 'Records, counted by their offsets' : 'Stored records' }
 }
 
 /**

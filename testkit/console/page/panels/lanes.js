@@ -2,6 +2,8 @@
 // Partition logs: a lane for each partition. Those with a problem come first, and the empty ones share one line.
 import { lessonOf, makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
+import { canTurnBefore, pageOf } from '../paging.js'
+import { copiesIn, hasAllBatches } from '../totals.js'
 import { isOfChecker, partitionName, plural } from '../words.js'
 import { boxesOf } from './batches.js'
 import { boxRow } from './boxes.js'
@@ -89,8 +91,8 @@ function problemsFirst(view, partitions) {
 function hasProblem(view, p) {
   const blocks = (/** @type {Transaction} */ t) =>
     t.state === 'Ongoing' && view.now() - t.started_ms > longOpen && t.partitions.some(q => partitionName(q) === p.name)
-  if (!view.isLed(p) || p.leo < 0 || view.lost(p).length > 0) return true
-  return p.batches.some(b => b.copies || b.mistaken || view.mark(p, b)) || (p.lso < p.hw && view.state.transactions.some(blocks))
+  if (!view.isLed(p) || p.leo < 0 || p.counts.lost > 0 || p.counts.duplicates > 0) return true
+  return p.batches.some(b => view.mark(p, b)) || (p.lso < p.hw && view.state.transactions.some(blocks))
 }
 
 /**
@@ -150,15 +152,18 @@ function leftByDemos(view) {
 /**
  * lane draws one partition.
  * @param {View} view
- * @param {Log} p
+ * @param {Log} log
  * @param {number} width in pixels
  * @param {Stage | null} stage
  */
-export function lane(view, p, width, stage = null) {
+export function lane(view, log, width, stage = null) {
+  const { batches, turns } = stage ? { batches: log.batches, turns: 0 } : pageOf(view, log)
+  const p = { ...log, batches }
+  const end = turns > 0 ? batches[batches.length - 1].last + 1 : Infinity
   const attributes = { class: 'lane', 'data-key': p.name, 'data-partition': p.name }
   const scene = stage?.scene ?? view.scene
   const shared = rowsOf(view, p)
-  const boxes = boxesOf(view, p, { scene, shared, ghosts: stage?.ghosts ?? ghostsOf(view, p) })
+  const boxes = boxesOf(view, p, { scene, shared, ghosts: stage?.ghosts ?? ghostsOf(view, p).filter(g => g.after < end) })
   if (!stage && boxes.length === 0 && p.leo <= 0) {
     const text = isEmpty(view, p) ? h('p', { class: 'soft' }, 'empty') : h('p', { class: 'note' }, view.isLed(p) ? blankOf(p) : notKnown)
     return h('div', attributes, titleOf(view, p), text, sources(view, p))
@@ -168,27 +173,62 @@ export function lane(view, p, width, stage = null) {
     width,
     zoom: stage?.zoom,
     maxLines: stage?.maxLines ?? (scene ? sceneLines : 1),
-    marks: marksOf(view, p, scene),
+    marks: marksOf(view, p, scene).map(mark => (mark.offset > end ? { ...mark, offset: -1 } : mark)),
     tracks: shared.map(trackOf),
     blank: blankOf(p),
-    label: `${p.name}: ${plural(p.batches.length, 'batch', 'batches')}${offsets}`,
+    label: `${p.name}: ${hasAllBatches(log) ? plural(log.batches.length, 'batch', 'batches') : 'some of its batches'}${offsets}`,
   })
-  const head = [stage ? stage.title : titleOf(view, p), omitted > 0 && omission(p, boxes.slice(0, omitted))]
+  const first = boxes.slice(omitted).find(box => box.base !== undefined)?.base ?? (omitted > 0 ? Math.min(end, p.leo) : p.start)
+  const canTurn = !stage && canTurnBefore(view, log, first)
+  const head = [
+    stage ? stage.title : titleOf(view, p),
+    (omitted > 0 || canTurn) && omission(p, omitted, first, canTurn),
+    (canTurn || turns > 0) && pager(p, canTurn ? first : null, turns),
+  ]
   return h('div', attributes, head.some(Boolean) && h('div', { 'data-key': 'title' }, head), drawing, !stage && sources(view, p))
 }
 
+/** @type {(action: string, argument: string, label: string, more?: object) => unknown} */
+const link = (action, argument, label, more) =>
+  h('button', { type: 'button', class: 'plain', 'data-key': action, 'data-do': action, 'data-arg': argument, ...more }, label)
+
 /**
- * omission says which boxes of a log are not drawn.
+ * omission says which boxes of a log are not drawn. The number of duplicates among them leads to the newest one.
  * @param {Log} p
- * @param {Box[]} boxes
+ * @param {number} boxes those that the page has
+ * @param {number} first the first offset that is drawn
+ * @param {boolean} canTurn
  */
-function omission(p, boxes) {
-  const countable = !(p.batches[0]?.base > p.start) // the state has only the newest batches
-  const earlier = countable ? plural(boxes.length, 'earlier batch', 'earlier batches') : 'earlier batches'
-  const bases = new Set(boxes.map(box => box.base))
-  const copies = p.batches.flatMap(b => (bases.has(b.base) && b.copies) || []).reduce((sum, copy) => sum + copy.count, 0)
-  const duplicates = copies > 0 && h('span', { class: 'bad' }, `, with ${plural(copies, 'duplicate')}`)
-  return h('p', { class: 'soft omitted' }, `${earlier} not drawn`, duplicates)
+function omission(p, boxes, first, canTurn) {
+  const earlier = hasAllBatches(p) ? plural(boxes, 'earlier batch', 'earlier batches') : 'earlier batches'
+  const { doubled = [] } = p
+  const newest = doubled.findLast(b => b.base < first)
+  const copies = p.counts.duplicates - copiesIn(doubled.filter(b => b.base >= first))
+  const text = plural(copies, 'duplicate')
+  const duplicates = newest && canTurn ? link('turnTo', `${p.name}/${newest.base + 1}`, text) : text
+  return h(
+    'p',
+    { class: 'soft omitted' },
+    `${earlier} not drawn`,
+    newest && copies > 0 && h('span', { class: 'bad' }, ', with ', duplicates),
+  )
+}
+
+/**
+ * pager draws the buttons that move the drawing along a log.
+ * @param {Log} p
+ * @param {number | null} first the first offset that is drawn, if there are earlier batches
+ * @param {number} turns see pageOf
+ */
+function pager(p, first, turns) {
+  const about = (/** @type {string} */ which) => ({ 'aria-label': `${which} batches of ${p.name}` })
+  return h(
+    'p',
+    { class: 'pager', 'data-key': 'pager' },
+    link('earlier', `${p.name}/${first}`, 'Earlier', { ...about('Earlier'), 'aria-disabled': first === null }),
+    turns > 1 && link('later', p.name, 'Later', about('Later')),
+    turns > 0 && link('newest', p.name, 'Newest', about('Newest')),
+  )
 }
 
 /**
@@ -216,7 +256,11 @@ function titleOf(view, p) {
  * @param {Log} p
  */
 function ghostsOf(view, p) {
-  /** @type {{ n: number, offset: number, last_offset: number }[]} */
+  /** @type {{ leader_epoch: number, offset: number, last_offset: number }[]} */
   const lost = view.lost(p)
-  return lost.map(e => ({ after: e.offset - 1, name: plural(e.last_offset - e.offset + 1, 'record'), key: e.n }))
+  return lost.map(e => ({
+    after: e.offset - 1,
+    name: plural(e.last_offset - e.offset + 1, 'record'),
+    key: `${e.leader_epoch}/${e.offset}`,
+  }))
 }
