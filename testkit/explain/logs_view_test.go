@@ -113,6 +113,7 @@ func TestALongLossIsCountedWhole(t *testing.T) {
 		check, leader := s.watchCounts(), s.servers[s.leader()-1]
 		p := &rawProducer{stage: s, dial: leader.Dial, address: leader.Address(), name: "shop", acks: 1}
 		p.play("a")
+		check("before the failure", "1 sent, 1 acknowledged, 1 stored, 1 checked")
 		for _, other := range s.servers {
 			if other != leader {
 				s.cluster.Network.Cut(brokertest.HostName(leader.NodeID()), brokertest.HostName(other.NodeID()))

@@ -114,18 +114,13 @@ func (v *visit) pageBack() {
 	batch := fmt.Sprintf("batch %s-%d/%d", topic, record.Partition, record.Offset)
 	v.showLogs()
 	v.tell("page back to the %s", batch)
-	v.waitFor(func() *disagreement {
-		isChosen := v.look(v.tab).Chosen == batch
-		if !isChosen && !v.tryPress(v.tab, boxOf(batch), "", 0) {
-			v.tryPress(v.tab, lane, "Earlier", 1)
-		} else if !isChosen {
-			v.press(boxOf(batch), "", 1)
-			v.waitFor(func() *disagreement {
-				return lacks(v.look(v.tab).Chosen == batch, "action", "its details are not shown")
-			})
-		}
-		return lacks(isChosen, "dead end", "the batch cannot be reached")
-	})
+	// One script looks and presses, because the page can turn between two.
+	turn := fmt.Sprintf(`visit.press(%q, '', 0) || visit.press(%q, 'Earlier', 1) && false`, boxOf(batch), lane)
+	v.waitFor(func() *disagreement { return lacks(eval[bool](v.T, v.tab, turn), "dead end", "the batch cannot be reached") })
+	if v.look(v.tab).Chosen != batch {
+		v.press(boxOf(batch), "", 1)
+	}
+	v.waitFor(func() *disagreement { return lacks(v.look(v.tab).Chosen == batch, "action", "its details are not shown") })
 	v.tryPress(v.tab, lane, "Newest", 1)
 }
 

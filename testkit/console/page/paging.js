@@ -106,7 +106,7 @@ const split = place => [place.split('/')[0], Number(place.split('/')[1])]
 export const actions = {
   earlier(place, _, store) {
     const [name, end] = split(place)
-    return turnTo(store, name, [...endsOf(name), end])
+    return turnTo(store, name, [...endsOf(name).filter(later => later > end), end])
   },
   turnTo: (place, _, store) => turnTo(store, split(place)[0], [split(place)[1]]),
   later: (name, _, store) => turnTo(store, name, endsOf(name).slice(0, -1)),

@@ -21,7 +21,8 @@ export const hasAllBatches = p => (p.batches[0]?.base ?? p.leo) <= p.start
 // uncounted if the view shows an earlier time for which there are no counts.
 export function totalsOf(view, topics = view.topics()) {
   const logs = topics.flatMap(t => view.logsOf(t)), all = logs.map(p => p.counts)
-  const totals = Object.fromEntries(Object.keys(noCounts).map(name => [name, sum(all, c => c[name])]))
+  /** @type {typeof noCounts} */
+  const totals = /** @type {any} */ (Object.fromEntries(Object.keys(noCounts).map(name => [name, sum(all, c => c[name])])))
   const unread = logs.filter(p => !view.isLed(p) || p.hw < 0 && p.batches.length === 0).length
   const omitted = sum(topics, t => t.omitted ?? 0), uncounted = all.some(c => c.uncounted)
   const isWhole = !unread && !omitted && !uncounted && !(view.state.stale && logs.length === 0)

@@ -173,7 +173,7 @@ export function lane(view, log, width, stage = null) {
     width,
     zoom: stage?.zoom,
     maxLines: stage?.maxLines ?? (scene ? sceneLines : 1),
-    marks: marksOf(view, p, scene).map(mark => (mark.offset > end ? { ...mark, offset: -1 } : mark)),
+    marks: marksOf(view, p, scene).filter(mark => mark.offset <= end),
     tracks: shared.map(trackOf),
     blank: blankOf(p),
     label: `${p.name}: ${hasAllBatches(log) ? plural(log.batches.length, 'batch', 'batches') : 'some of its batches'}${offsets}`,

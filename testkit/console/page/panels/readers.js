@@ -18,7 +18,7 @@ export function readers(view) {
     h('table', { class: 'readers' },
       h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Offset'), head('read_uncommitted', c.replicated), head('read_committed', c.readable))),
       h('tbody', {}, listed.map(({ p, r }) => row(p, r)))),
-    (isCut || c.omitted > 0) && h('p', { class: 'soft' }, 'The table lists only some of the newest records.',
+    (isCut || c.omitted > 0) && h('p', { class: 'soft omitted-rows' }, 'The table lists only some of the newest records.',
       c.omitted > 0 && ` The numbers cover ${c.partitions} of ${c.partitions + c.omitted} partitions.`),
   ]
 }
