@@ -128,6 +128,7 @@ func (n *node) countRecords(ctx context.Context) error {
 				break
 			}
 			budget -= len(raw)
+			l.verifyLedger() // new batches can have made up for those that compaction has removed
 		}
 		l.counted = c.verified && c.next >= l.HighWatermark
 		if l.counted && replica != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/http"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,5 +111,29 @@ func TestLargeLogsAndOtherBrokersHaveBounds(t *testing.T) {
 		if c := ordersOf(t, outside).Counts; !c.AtMost || c.Counting || c.Stored != 26 {
 			t.Errorf("from another process: %+v, want a bound of 26 that stays", c)
 		}
+	})
+}
+
+// The log grows by more than compaction removes, and by more batches than a State shows.
+func TestTheCountFollowsCompactionInAGrowingLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		client := connect(t, r.client()...)
+		settings := map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("60000")}
+		_, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, settings, "orders")
+		succeed(t, err)
+		write := func(key string) {
+			succeed(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte(key), Value: []byte("v")}).FirstErr())
+		}
+		for range 10 {
+			write("a")
+		}
+		wantCounts(t, r.page, "before compaction", 10, 10)
+		time.Sleep(2 * time.Minute)
+		for i := range 600 {
+			write(strconv.Itoa(i))
+		}
+		time.Sleep(20 * time.Minute)
+		wantCounts(t, r.page, "after compaction", 601, 601)
 	})
 }
