@@ -78,6 +78,14 @@ func (b *book) cut(e *event.Event, end int64) {
 	maps.DeleteFunc(b.doubled, func(_ int64, d *doubled) bool { return d.Last >= end })
 }
 
+// clear drops the findings about records that are not stored. As for oncelog why, they belong to the time before a clear.
+func (b *book) clear() {
+	b.closed, b.unlisted = findings{runs: b.closed.runs}, 0
+	for _, d := range b.doubled {
+		d.mistaken = 0
+	}
+}
+
 // isEmpty reports whether the book has no findings about writes.
 func (b *book) isEmpty() bool {
 	return len(b.closed.runs)+len(b.open.runs)+len(b.closed.lost)+len(b.open.lost) == 0

@@ -37,6 +37,7 @@ type logsView struct {
 	records map[uint64][]fingerprint // of the last audit, by the number of the append event
 	settled bool                     // the last audit has read all records that it needed
 	stored  map[attemptID]bool       // the attempts whose records an audit has found, in a write that may have left the window
+	cleared int64                    // when the newest clear began, in nanoseconds since 1970
 }
 
 type shownLogs map[history.PartitionID]*console.Partition
@@ -79,6 +80,12 @@ func (v *logsView) bookOf(id history.PartitionID) *book {
 func (v *logsView) note(e *event.Event) {
 	if e.Deletes(e.Topic) {
 		maps.DeleteFunc(v.books, func(id history.PartitionID, _ *book) bool { return e.Deletes(id.Topic) })
+	}
+	if e.Kind == event.Broker && e.State == "clear" {
+		v.cleared = e.At - int64(e.Took)
+		for _, b := range v.books {
+			b.clear()
+		}
 	}
 	if end := max(e.Offset, e.LogEndOffset); (e.Kind == event.Append || e.Kind == event.Advance) && end >= 0 {
 		b := v.bookOf(partitionID(e.Topic, e.Partition))
@@ -178,14 +185,14 @@ func (v *logsView) enterWrites(a *Audit, staying *selection, isOpen func(*write)
 	withoutResponse := []history.Failure{history.ResponseLost, history.ClientGaveUp, history.BrokerFailed}
 	for _, writes := range a.writes {
 		for _, w := range writes {
-			f, awaitsResponse := v.findingsOf(w.Event, staying), !isOneWay(w.Event)
+			f, isTwoWay := v.findingsOf(w.Event, staying), !isOneWay(w.Event)
 			switch {
 			case w.TruncatedBy == nil:
 				f.add(run{w.Offset, w.LastOffset, w.LeaderEpoch, status{
-					checked: !isOpen(w) && !onlyEqual[w.Event], acknowledged: awaitsResponse && w.Acknowledged,
-					unanswered: awaitsResponse && !w.Acknowledged && slices.Contains(withoutResponse, w.Outcome().Failure),
+					checked: !isOpen(w) && !onlyEqual[w.Event] && !staying.displaces(w), acknowledged: isTwoWay && w.Acknowledged,
+					unanswered: isTwoWay && !w.Acknowledged && slices.Contains(withoutResponse, w.Outcome().Failure),
 				}})
-			case awaitsResponse && isLost(w.Batch):
+			case isTwoWay && isLost(w.Batch) && w.At >= v.cleared:
 				f.lost = append(f.lost, console.Loss{
 					Offset: w.Offset, LastOffset: w.LastOffset, LeaderEpoch: w.LeaderEpoch, Replicated: w.Replicated, Event: max(w.N, w.TruncatedBy.N),
 				})
@@ -204,7 +211,7 @@ func (v *logsView) enterCopies(a *Audit) {
 		}
 	}
 	for _, one := range a.attempts {
-		if one.isMistaken() {
+		if one.isMistaken() && one.At >= v.cleared {
 			mistaken[one.write]++
 		}
 	}
@@ -228,14 +235,17 @@ const maxDigests = 128
 
 // enterAttempts enters the records that were sent in vain. Only with acks=0 are they known to be sent once.
 func (v *logsView) enterAttempts(a *Audit, staying *selection) {
-	stored := map[attemptID]bool{}
+	stored, fates := map[attemptID]bool{}, map[*history.Attempt]fate{} // an audit traces only the newest attempts
 	for _, one := range a.attempts {
+		fates[one.Attempt] = one.fate
+	}
+	for _, one := range a.history.Attempts {
 		id := attemptID{one.N, one.PartitionID()}
 		switch {
-		case one.Result == history.TakenForRetry || one.Partition < 0:
+		case one.Result == history.TakenForRetry || one.Partition < 0 || one.At < v.cleared:
 		case isOneWay(one.Event) && len(one.Records) > 0 && len(one.Records) < maxDigests:
 			v.findingsOf(one.Event, staying).dropped += int64(len(one.Records))
-		case one.fate == fateStored || v.stored[id]:
+		case fates[one] == fateStored || v.stored[id]:
 			stored[id] = true
 		default:
 			v.findingsOf(one.Event, staying).unsure = true

@@ -9,8 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/explain"
 )
@@ -133,5 +135,91 @@ func TestALongLossIsCountedWhole(t *testing.T) {
 		check("after the election", want)
 		s.watchCounts()("in a new console", want)
 		p.play("/")
+		s.must(s.cluster.Clear(t.Context()))
+		check("after a clear", "0 sent, 0 acknowledged, 0 stored, 0 checked")
 	})
+}
+
+func TestAClearEndsTheCountOfDroppedRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		check := s.watchCounts()
+		s.behindFaults("drop times=2").play("a / 0 b / c")
+		check("before the clear", "-1 sent, 0 acknowledged, 1 stored, 1 checked, 1 dropped")
+		s.must(s.servers[0].Clear(t.Context()))
+		check("after the clear", "0 sent, 0 acknowledged, 0 stored, 0 checked")
+	})
+}
+
+func TestMoreRecordsAreDroppedThanAnAuditTraces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		check := s.watchCounts()
+		s.behindFaults("drop times=510").play("0 " + strings.Repeat("a / ", 510))
+		for range 2 {
+			check("with acks=0", "510 sent, 0 acknowledged, 0 stored, 0 checked, 510 dropped")
+		}
+	})
+}
+
+// The writes to other partitions displace an unanswered one from the window, so that its retry cannot be recognized.
+func TestADisplacedWriteIsNotChecked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const partitions = 140
+		s := newStage(t, 1, keepForever)
+		s.must(s.servers[0].EnsureTopic(t.Context(), "busy", partitions))
+		check, p := s.watchCounts(), s.behindFaults("lose-response")
+		p.play("a")
+		builder := record.NewBuilder(record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1})
+		builder.Append(record.Record{Timestamp: 1})
+		batch, busy := builder.Build(), kmsg.ProduceRequestTopic{Topic: "busy"}
+		for i := range int32(partitions) {
+			busy.Partitions = append(busy.Partitions, kmsg.ProduceRequestTopicPartition{Partition: i, Records: batch})
+		}
+		for i := range 64 {
+			ask[*kmsg.ProduceResponse](s, "other", 1, &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 1000, Topics: []kmsg.ProduceRequestTopic{busy}})
+			if i%21 == 0 { // before the ring drops events, and at the end
+				check("beside a busy topic", ", 1 stored,")
+			}
+		}
+		p.play("a")
+		check("after the retry", "-1 sent, -1 acknowledged, 2 stored, 1 checked, 1 unanswered")
+	})
+}
+
+// Only without any successful response to its commit is a transaction known to be repeated, as for oncelog why.
+func TestTheCountsOfARepeatedTransaction(t *testing.T) {
+	for _, c := range []struct {
+		lost        int // of two responses to the commit
+		value, want string
+	}{
+		{2, "debit", "101 sent, 101 acknowledged, 102 stored, 102 checked, 1 stored 2 times"},
+		{2, "other", "102 sent, 102 acknowledged, 102 stored, 102 checked"},
+		{1, "debit", "-1 sent, -1 acknowledged, 102 stored, 101 checked"},
+	} {
+		underBothProtocols(t, fmt.Sprint(c.lost, c.value), func(t *testing.T, tv1 bool) {
+			s := newStage(t, 1, keepForever)
+			check, proxied := s.watchCounts(), s.behindFaults(fmt.Sprint("lose-response api=EndTxn times=", c.lost))
+			p := s.begin(tv1, "debit")
+			for range 100 {
+				s.sendValues(0, 1, "plain")
+			}
+			check("before the commit", "101 sent, 101 acknowledged, 101 stored, 101 checked")
+			client, err := kgo.NewClient(append(s.client(p.client).Opts(), kgo.SeedBrokers(proxied.address), kgo.Dialer(proxied.dial))...)
+			s.must(err)
+			defer client.Close()
+			end := &kmsg.EndTxnRequest{TransactionalID: p.txid, ProducerID: p.id, ProducerEpoch: p.epoch, Commit: true}
+			for i := range 2 {
+				if _, err := client.Broker(1).Request(t.Context(), end); (err != nil) != (i < c.lost) {
+					t.Fatalf("commit %d: %v", i, err)
+				}
+				check("after a commit", "101 sent, 101 acknowledged, 101 stored, 101 checked")
+			}
+			next := s.begin(tv1, c.value)
+			check("in the next transaction", "102 sent, 102 acknowledged, 102 stored, 102 checked")
+			s.must(s.commit(next))
+			check("after the next transaction", c.want)
+			s.watchCounts()("in a new console", c.want)
+		})
+	}
 }

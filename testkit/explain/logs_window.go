@@ -48,10 +48,10 @@ func (w *window) read(ring *event.Ring, ignored map[string]bool, note func(*even
 
 func isAboutWrites(e *event.Event) bool {
 	switch e.Kind {
-	case event.Append, event.Duplicate, event.Advance, event.Truncate, event.Fault, event.Broker:
+	case event.Append, event.Duplicate, event.Advance, event.Truncate, event.Fault, event.Broker, event.Transaction:
 		return true
 	case event.Request, event.Refused:
-		return e.API == kmsg.Produce.Int16()
+		return e.API == kmsg.Produce.Int16() || e.API == kmsg.EndTxn.Int16()
 	}
 	return false
 }
@@ -82,6 +82,9 @@ func (w *window) selectFrom(a *Audit, isOpen func(*write) bool) *selection {
 			isNeeded := s.isRecent(one.Event) && (one.mayComeAgain() || inCopy[one.Event] || isOpen(one))
 			if newer[id] <= newestAudited || isNeeded {
 				s.keep(one.Event, one.evidence, one.Outcome().Evidence, one.Outcome().HeldBy)
+				if t := one.Transaction; t != nil {
+					s.keep(t.Begin, t.End, t.Completion, t.EndRetry)
+				}
 				s.oldest[id] = one.Event
 			}
 		}
@@ -98,8 +101,16 @@ func (w *window) selectFrom(a *Audit, isOpen func(*write) bool) *selection {
 
 // mayComeAgain reports whether the events give a reason to compare later records with those of w.
 func (w *write) mayComeAgain() bool {
-	isUnanswered := w.Request != nil && w.Request.Response == nil
-	return w.retryReason != "" || isUnanswered || !w.isIdempotent() && (w.evidence != nil || w.lastOnConnection || w.Outcome().HeldBy != nil)
+	awaitsCommit := w.Transaction != nil && (w.Transaction.End == nil || awaitsResponse(w.Transaction.End))
+	mayBeResent := !w.isIdempotent() && (w.evidence != nil || w.lastOnConnection || w.Outcome().HeldBy != nil)
+	return w.retryReason != "" || awaitsResponse(w.Event) || awaitsCommit || mayBeResent
+}
+
+func awaitsResponse(e *history.Event) bool { return e.Request != nil && e.Request.Response == nil }
+
+// displaces reports whether w leaves the window although its retry is expected, which no audit could then recognize.
+func (s *selection) displaces(w *write) bool {
+	return w.retryReason != "" && !w.recognized && s.isRecent(w.Event) && !s.has(w.Event)
 }
 
 // isRecent reports whether a retry of the request of e can still come.

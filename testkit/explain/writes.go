@@ -88,7 +88,7 @@ func retryReasonOfCommit(t *history.Transaction) (Cause, *history.Event) {
 		return Delayed, end.Evidence
 	case end.Failure == history.NoFailure, end.Failure == history.Repeated:
 		return "", nil
-	case t.EndRetried: // the program may or may not have waited for the retry
+	case t.EndRetry != nil: // the program may or may not have waited for the retry
 		return Delayed, end.Evidence
 	default:
 		return CommitRepeated, end.Evidence

@@ -15,7 +15,7 @@ type Transaction struct {
 	End                *Event // the coordinator's decision; nil if there is none
 	Completion         *Event // its markers are written; nil if they are not
 	Committed, Aborted bool
-	EndRetried         bool // its client has repeated an EndTxn that failed, and got a successful response
+	EndRetry           *Event // the successful response to its client's retry of an EndTxn that failed; nil if there is none
 
 	Outputs    []PartitionID // known for longer than its batches
 	Batches    []*Batch
@@ -63,7 +63,7 @@ func (h *History) findTransactions() {
 	unconfirmed := map[string]*Transaction{} // by client id: its EndTxn has failed, and the next transaction has no contents yet
 	for e := range h.all {
 		if t := unconfirmed[e.Client]; t != nil && isSuccessfulEnd(e) {
-			t.EndRetried = true
+			t.EndRetry = e
 		}
 		if e.TransactionalID == "" {
 			continue
