@@ -48,6 +48,26 @@ func TestTwoTabsKeepEachOthersTicks(t *testing.T) {
 	l.hint("Press Crash")
 }
 
+// The consumers of a lesson that waits leave enough of the browser's connections to another view.
+func TestAWaitingLessonDoesNotBlockAnotherView(t *testing.T) {
+	t.Parallel()
+	b := dev(t, "--faults", "--topic", topic+":1")
+	l := learn(t, open(t, browse(t), b.HTTP+"/#lesson=groups", looks[2]), "groups")
+	for i := range 4 {
+		l.hit(t, "[data-do=consume]")
+		l.until(t, soon, "another consumer", fmt.Sprintf(`document.querySelectorAll('[data-consumer]').length === %d`, i+1))
+	}
+	l.hit(t, "#to-logs")
+	l.press("More options", "Read")
+	l.inject("hold api=Produce")
+	l.hit(t, "[data-do=send]")
+	l.hit(t, "#held button")
+	l.untilText(t, ".answers", "at offset 0")
+	l.hit(t, `//a[.="Course"]`)
+	l.untilText(t, `[data-consumer="consumer 3"]`, "stopped when you opened another view")
+	l.untilText(t, `[data-consumer="consumer 2"]`, "reads partition")
+}
+
 // A lesson whose topic is deleted says so, offers nothing that would create the topic, and can begin again with all its partitions.
 func TestALessonEndsWithItsTopic(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,7 @@ import { read } from '../server.js'
 import { plural } from '../words.js'
 
 export const most = 4 // a browser has six connections to a server
+const mostWhileAway = 2 // another view needs four: for events, its own consumer, a held send, and Next
 
 export const running = []
 let started = 0
@@ -28,6 +29,11 @@ export const actions = {
 export function stopAll() {
   for (const one of running.splice(0)) one.stop('Stopped.')
   started = 0
+}
+
+// makeRoom stops the newest consumers if they would leave another view too few connections.
+export function makeRoom() {
+  for (const one of running.filter(c => !c.ended).slice(mostWhileAway)) one.stop('It was stopped when you opened another view.')
 }
 
 export const button = (act, arg, text, more) =>

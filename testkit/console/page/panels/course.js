@@ -12,7 +12,7 @@ import { createTopics, freeTopic } from '../lessontopics.js'
 import { remember } from '../link.js'
 import { inTab, program, reach } from '../reach.js'
 import { plural, short } from '../words.js'
-import { actions as consuming, consumers, running, stopAll } from './consumers.js'
+import { actions as consuming, consumers, makeRoom, running, stopAll } from './consumers.js'
 import { actions as processing, crashes, holding, processor } from './processor.js'
 import { answers, choices, forget, reading } from './sending.js'
 import { actions as working, activities, workers } from './workers.js'
@@ -50,7 +50,7 @@ export function open(page, store) {
   unread = Boolean(lesson)
   if (lesson && lesson !== latest?.lesson) begin(lesson)
   current = lesson ? latest : null
-  if (!lesson) return
+  if (!lesson) return makeRoom()
   if (page.lesson !== lesson.id) remember('lesson', lesson.id) // #lesson=next depends on the user's progress
   page.topic = current.topic || freeTopic(lesson, store)
   page.chosen = null
