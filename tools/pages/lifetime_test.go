@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -63,6 +64,9 @@ func TestARestartEndsWhatThePageRemembers(t *testing.T) {
 		return
 	}
 	tb.untilText(t, "#status", "oncelog does not respond; check that it is still running")
+	tb.do(t, chromedp.EmulateViewport(390, 900))
+	tb.until(t, soon, "the whole status on a phone", `document.querySelector('#status .bad').getBoundingClientRect().right <= 390`)
+	tb.do(t, chromedp.EmulateViewport(looks[2].width, 900))
 	t.Run("second", func(t *testing.T) {
 		b := again(t)
 		tb.untilText(t, "#restarted", "its earlier topics are gone")

@@ -53,6 +53,8 @@ func TestAWaitingLessonDoesNotBlockAnotherView(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults", "--topic", topic+":1")
 	l := learn(t, open(t, browse(t), b.HTTP+"/#lesson=groups", looks[2]), "groups")
+	l.hit(t, "#to-start")
+	l.hit(t, `//a[.="Continue with “Consumer groups”"]`)
 	for i := range 4 {
 		l.hit(t, "[data-do=consume]")
 		l.until(t, soon, "another consumer", fmt.Sprintf(`document.querySelectorAll('[data-consumer]').length === %d`, i+1))

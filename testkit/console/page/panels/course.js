@@ -283,7 +283,7 @@ const contents = lesson => h('nav', { 'aria-label': 'Lessons' }, h('ol', {}, pag
 
 // invitation returns what the course is or how far the user has come, and the link to start or continue it.
 export function invitation() {
-  const done = doneLessons().length, continues = (done > 0 || latest?.step > 0) && done < lessons.length
+  const done = doneLessons().length, continues = (done > 0 || latest?.step > 0 || next() !== lessons[0]) && done < lessons.length
   return [
     h('p', {}, done > 0 ? `You have done ${done} of ${plural(lessons.length, 'lesson')}.`
       : `Learn how records are lost and duplicated, and what prevents it. The ${lessons.length} lessons take about 30 minutes.`),
