@@ -58,14 +58,14 @@ LONGEST := ./cmd/oncelog/e2e ./broker/brokertest ./replication ./cmd/oncelog/int
 # run_all_tests runs go test without -short. Its argument selects the packages and the tests.
 define run_all_tests
 @mkdir -p bin && : >"$$ONCELOG_SKIPPED"
-$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m $(1) || \
+$(GO) test -vet=off -timeout 30m $(1) || \
 	{ cat "$$ONCELOG_SKIPPED"; echo "To repeat this run: make $@ SEED=$(NEW_SEED)"; exit 1; }
 @cat "$$ONCELOG_SKIPPED"
 endef
 test-all test-long: export ONCELOG_FUZZ_SECONDS ?= 60
 test-all test-long: export ONCELOG_SKIPPED = $(CURDIR)/bin/skipped.txt
 test-all: ## run the short and the long tests, with new seeds and in random order; takes PKG and RUN, and SEED=n repeats a run
-	$(call run_all_tests,$(if $(RUN),-run '$(value RUN)') $(or $(PKG),$(LONGEST) ./...))
+	$(call run_all_tests,-shuffle=$(NEW_SEED) $(if $(RUN),-run '$(value RUN)') $(or $(PKG),$(LONGEST) ./...))
 
 # It also checks which package imports which (cmd/layers_test.go) and go.mod.
 check: build ## run the linters of Go, and the tests of the tools
@@ -149,7 +149,7 @@ cross: ## check the program's types for each system and each processor
 ##@ More tests
 
 # All other tests have no long form and take no seed, so make test runs them in full.
-test-long: ## like test-all, but only the tests that are long or take a seed
+test-long: ## like test-all, but in a fixed order, and only the tests that are long or take a seed
 	mkdir -p bin && $(GO) run -C tools ./longtests .. >bin/long-tests.txt
 	$(call run_all_tests,$(LONGEST) $$(cat bin/long-tests.txt))
 

@@ -33,7 +33,7 @@ func newCheckout(t *testing.T) checkout {
 	c.standIn("nice", `exec "$@"`)
 	c.standIn("id", "echo 0")
 	c.standIn("uname", "echo Linux")
-	for name := range strings.FieldsSeq("awk cat cp date dirname echo env getconf mkdir mktemp mv rm sed tee xargs") {
+	for name := range strings.FieldsSeq("awk cat cp date dirname echo env getconf mkdir mktemp mv rm sed sort tee xargs") {
 		path, err := exec.LookPath(name)
 		c.must(err)
 		c.must(os.Symlink(path, filepath.Join(c.dir, "bin", name)))
@@ -124,7 +124,19 @@ func TestTheRunHasFixedSeedsAndAFixedOrder(t *testing.T) {
 		}
 	}
 	c.standIn("make", `echo "$1 with$GOFLAGS."`)
-	c.run(0, "test with -shuffle=1.", ".ci/run", "test")
+	c.run(0, "test with.", ".ci/run", "test")
+}
+
+func TestTheRunEndsWithTheSecondsOfEachStep(t *testing.T) {
+	c := newCheckout(t)
+	calls := c.made()
+	c.standIn("make", `test "$1" != check`)
+	_, table, _ := strings.Cut(c.run(1, "== FAILED in", ".ci/run"), "== seconds  CPU seconds  step\n")
+	for _, call := range calls {
+		if !regexp.MustCompile(`(?m)^ +\d+ +\d+  \S*.*make ` + regexp.QuoteMeta(call) + `$`).MatchString(table) {
+			t.Errorf("make %s is missing in:\n%s", call, table)
+		}
+	}
 }
 
 func TestEveryStepCanFailTheRun(t *testing.T) {
@@ -171,7 +183,7 @@ func TestUnknownGroupIsRejected(t *testing.T) {
 
 func TestLongTestsAreNotSkippedSilently(t *testing.T) {
 	c := newCheckout(t)
-	c.run(0, "SKIPPED TestDisk\n== passed", ".ci/run")
+	c.run(0, "SKIPPED TestDisk\n== seconds", ".ci/run")
 	for _, program := range []string{"prlimit", "strace"} {
 		c.uninstall(program)
 		c.run(1, program+" is missing", ".ci/run", "long")
