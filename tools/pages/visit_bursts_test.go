@@ -116,11 +116,15 @@ func (v *visit) pageBack() {
 	v.tell("page back to the %s", batch)
 	// One script looks and presses, because the page can turn between two.
 	turn := fmt.Sprintf(`visit.press(%q, '', 0) || visit.press(%q, 'Earlier', 1) && false`, boxOf(batch), lane)
-	v.waitFor(func() *disagreement { return lacks(eval[bool](v.T, v.tab, turn), "dead end", "the batch cannot be reached") })
+	v.waitFor(func() *disagreement {
+		return lacks(eval[bool](v.T, v.tab, turn), "dead end", "the batch cannot be reached")
+	})
 	if v.look(v.tab).Chosen != batch {
 		v.press(boxOf(batch), "", 1)
 	}
-	v.waitFor(func() *disagreement { return lacks(v.look(v.tab).Chosen == batch, "action", "its details are not shown") })
+	v.waitFor(func() *disagreement {
+		return lacks(v.look(v.tab).Chosen == batch, "action", "its details are not shown")
+	})
 	v.tryPress(v.tab, lane, "Newest", 1)
 }
 
