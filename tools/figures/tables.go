@@ -81,7 +81,8 @@ The work before each memory figure is to write and read %s records. Kafka had it
 Measured %s. Other processes and the kernel's threads used %.0f %% of one core.
 In each round, a broker received and served %s records, and committed transactions for %g s with each back-off.
 
-Kafka warmed up in %d rounds that do not count. After each, both Kafka processes committed transactions of 32 producers for %g s.
+Two Kafka processes ran, one with the default back-off and one with 1 ms.
+They warmed up in %d rounds that do not count. After each, both committed transactions of 32 producers for %g s.
 `, s.conditions.versions, 100*s.conditions.otherLoad, number(float64(s.rateRecords)), s.commitTime.Seconds(),
 		s.warmUps, s.warmUpLoad.Seconds())
 	return summary, details, nil

@@ -141,3 +141,14 @@ func TestVerdictsCarryTheFailuresOfTheirClient(t *testing.T) {
 		}
 	}
 }
+
+func TestThePageSaysWhichProgramWithoutARowHasLostRecords(t *testing.T) {
+	byDefault, changed := verdict{Program: "default", Lost: "a"}, verdict{Program: "safe", Lost: "a"}
+	got := tableOf([]*framework{
+		{Name: "A", Default: "./a", Verdicts: []verdict{byDefault}},
+		{Name: "B", Default: "./b", Safe: "./b", Verdicts: []verdict{byDefault, changed}},
+	}).LostWithoutRow()
+	if want := "the default programs of A and B, and the changed program of B"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -89,7 +89,25 @@ type table struct {
 	Rows     []row
 	Failures []string // of the client libraries of Rows, each once
 	Again    []string // the directories of the frameworks that lack a row for one of their programs
-	Losers   []string // the names of those programs without a row that have lost records
+
+	// The names of the frameworks whose default or changed program has no row, and has lost records.
+	Losers, ChangedLosers []string
+}
+
+// LostWithoutRow names the programs of Losers and ChangedLosers, or returns "" if there are none.
+func (t table) LostWithoutRow() string {
+	return strings.Join(slices.Concat(programsOf("default", t.Losers), programsOf("changed", t.ChangedLosers)), ", and ")
+}
+
+// programsOf returns a phrase such as "the default programs of A and B", or none if there are no names.
+func programsOf(kind string, names []string) []string {
+	switch len(names) {
+	case 0:
+		return nil
+	case 1:
+		return []string{"the " + kind + " program of " + names[0]}
+	}
+	return []string{"the " + kind + " programs of " + conditions.ListOf(names)}
 }
 
 // tableOf returns a row for each program whose verdict is complete. A verdict is incomplete if it says "so far", or if it has no
@@ -126,16 +144,15 @@ func (t *table) leaveOut(f *framework, program string, j judged) {
 	if j.failures.Lost == "" {
 		return
 	}
-	name := f.Name
 	if program == "safe" {
-		name += " (changed)"
+		t.ChangedLosers = append(t.ChangedLosers, f.Name)
+	} else {
+		t.Losers = append(t.Losers, f.Name)
 	}
-	t.Losers = append(t.Losers, name)
 }
 
 var functions = template.FuncMap{
 	"join":    strings.Join,
-	"list":    conditions.ListOf,
 	"library": func(failures string) string { return strings.TrimPrefix(failures, "in other tests, ") },
 }
 

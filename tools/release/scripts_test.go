@@ -122,7 +122,7 @@ func TestASecondReleaseChangesOnlyTheVersion(t *testing.T) {
 func TestReleasedDocsBeginWithThePackages(t *testing.T) {
 	root := releasedDocs(t, "v1.2.3")
 	for page, want := range map[string]string{
-		"README.md":              `(?s)\npip install [\w-]+\n.*\nmake dev\n.*\nmake test\n.*\nSave .*\npip install [\w-]+ pytest \S+\npython -m pytest\n`,
+		"README.md":              `(?s)\npip install [\w-]+\n.*\nmake dev\n.*\nSave .*\npip install [\w-]+ pytest \S+\npython -m pytest\n.*\nmake test\n`,
 		"docs/install.md":        `(?s)^# Install\n\n## From a release\n\n[^#]*\| pip.*\| npm.*\n## From a clone\n.*\n## GitHub Actions\n`,
 		"docs/first-steps.md":    `\[Install oncelog\]`,
 		"docs/guides/go.md":      "sh\ngo mod tidy\n",
