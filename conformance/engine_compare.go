@@ -13,12 +13,12 @@ type mismatch struct {
 	ifAbort *transaction // the open one whose abort would explain the mismatch, or nil
 }
 
-// newMismatch returns a mismatch of some kind in a place, such as a partition. kindOf undoes the joining.
+// newMismatch returns a mismatch of some kind in a place, such as a partition.
 func newMismatch(kind, place string, want, got any, mayPass bool) *mismatch {
-	return &mismatch{Check{What: kind + placeSeparator + place, Want: fmt.Sprint(want), Got: fmt.Sprint(got)}, mayPass, nil}
+	c := Check{What: kind + ", in " + place, Want: fmt.Sprint(want), Got: fmt.Sprint(got)}
+	c.Class = kind + ": " + withoutNumbers(c.Want+", "+c.Got)
+	return &mismatch{Check: c, mayPass: mayPass}
 }
-
-const placeSeparator = ", in "
 
 // check ends the case unless the broker shows what the model has. What must never be shown fails at once, and what is
 // missing only after a wait.
@@ -108,7 +108,7 @@ func (s *sequence) compareRecords(p partition, from int64, isolation int8) *mism
 	}
 	kind := "records shown to " + []string{readUncommitted: "read_uncommitted", readCommitted: "read_committed"}[isolation]
 	m := newMismatch(kind, fmt.Sprint(s.nameOf(p), " from offset ", from), must, got, isPrefix)
-	m.WrongRecords = true
+	m.WrongRecords, m.Class = true, kind+map[bool]string{true: ": missing", false: ": wrong"}[isPrefix]
 	isShownWrongly := func(r modelRecord) bool { return r.isUncommitted() && slices.Contains(got, r.String()) }
 	if first, blocks := log.firstOpen(log.unblockedBelow); blocks && isolation == readCommitted && !slices.ContainsFunc(log.records, isShownWrongly) {
 		m.ifAbort = first.tx

@@ -1,10 +1,10 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 )
@@ -35,12 +35,7 @@ func (f *failureKinds) add(kind string) int {
 
 // kindOf returns what the failed check of a sequence has in common with those of other sequences with the same fault.
 func kindOf(c Check) string {
-	what, _, _ := strings.Cut(c.What, placeSeparator)
-	values := c.Want + ", " + c.Got
-	if list, ok := strings.CutSuffix(c.Got, "]"); ok { // of records
-		values = fmt.Sprint("only missing: ", strings.HasPrefix(c.Want, list))
-	}
-	return withoutNumbers(stableText(what + ": " + values))
+	return cmp.Or(c.Class, withoutNumbers(stableText(c.What+": "+c.Want+", "+c.Got)))
 }
 
 // failure returns the first failed check of the case, and reports whether there is one.

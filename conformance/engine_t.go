@@ -33,6 +33,8 @@ type Check struct {
 	// WrongRecords reports whether the check failed while it read back what the broker had acknowledged: records were
 	// missing, duplicated, or visible without a commit. The level Should does not excuse that.
 	WrongRecords bool `json:"wrong_records,omitempty"`
+	// Class is set for a failed comparison of a sequence. It is the same in all sequences that fail in this way.
+	Class string `json:"class,omitempty"`
 	// Retried reports whether the check was made in an attempt that was retried.
 	Retried bool `json:"retried,omitempty"`
 }

@@ -31,7 +31,7 @@ type AddPartitionsRequest struct {
 // the coordinator.
 func (c *Coordinator) AddPartitions(ctx context.Context, r AddPartitionsRequest) error {
 	err := fencedErrorFor(2, r.Version, c.add(ctx, r, TV0))
-	c.emitRefusal(ctx, r.TransactionalID, ProducerIDAndEpoch{r.ProducerID, r.ProducerEpoch}, err)
+	c.emitRefusal(ctx, r.TransactionalID, ProducerIDAndEpoch{r.ProducerID, r.ProducerEpoch}, "", err)
 	return err
 }
 

@@ -188,7 +188,9 @@ func (c *Coordinator) NewProducerID(ctx context.Context) (ProducerIDAndEpoch, er
 // ProducerFenced (InvalidProducerEpoch below v4), NotCoordinator,
 // CoordinatorLoadInProgress, CoordinatorNotAvailable.
 func (c *Coordinator) InitProducerID(ctx context.Context, r InitProducerIDRequest) (got ProducerIDAndEpoch, err error) {
-	defer func() { c.emitRefusal(ctx, r.TransactionalID, ProducerIDAndEpoch{r.ProducerID, r.ProducerEpoch}, err) }()
+	defer func() {
+		c.emitRefusal(ctx, r.TransactionalID, ProducerIDAndEpoch{r.ProducerID, r.ProducerEpoch}, "", err)
+	}()
 	switch {
 	case (r.ProducerID == NoProducerID) != (r.ProducerEpoch == NoProducerEpoch):
 		return noProducer, fmt.Errorf("producer id is %d and epoch is %d; set both or none: %w",
@@ -233,7 +235,13 @@ type EndTxnRequest struct {
 // (InvalidProducerEpoch below v2), InvalidTxnState, ConcurrentTransactions, and
 // those of finding the coordinator.
 func (c *Coordinator) EndTxn(ctx context.Context, r EndTxnRequest) (next ProducerIDAndEpoch, err error) {
-	defer func() { c.emitRefusal(ctx, r.TransactionalID, ProducerIDAndEpoch{r.ProducerID, r.ProducerEpoch}, err) }()
+	end := "abort"
+	if r.Commit {
+		end = "commit"
+	}
+	defer func() {
+		c.emitRefusal(ctx, r.TransactionalID, ProducerIDAndEpoch{r.ProducerID, r.ProducerEpoch}, end, err)
+	}()
 	p, err := c.find(r.TransactionalID)
 	if err != nil {
 		return noProducer, err

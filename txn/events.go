@@ -140,12 +140,13 @@ func (t *eventEmitter) emitMarker(id string, m Marker, err error) {
 }
 
 // emitRefusal emits an event that a client's request was rejected, unless err is nil, or the broker stops and sends no response.
-func (c *Coordinator) emitRefusal(ctx context.Context, id string, p ProducerIDAndEpoch, err error) {
+// end is "commit" or "abort" for EndTxn, and otherwise empty.
+func (c *Coordinator) emitRefusal(ctx context.Context, id string, p ProducerIDAndEpoch, end string, err error) {
 	if err == nil || !c.cfg.Events.On() || errors.Is(context.Cause(ctx), protocol.ErrClose) {
 		return
 	}
 	e := clientEvent(ctx, event.Refused)
-	e.TransactionalID = id
+	e.TransactionalID, e.State = id, end
 	e.ProducerID = p.ID
 	e.ProducerEpoch = p.Epoch
 	e.Code, e.Reason = protocol.Code(err), *protocol.Message(err)

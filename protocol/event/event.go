@@ -42,7 +42,7 @@ const (
 	// for a batch that is stored despite the error. If the client cannot use its connection at all, Action is the reason ("wrong-protocol",
 	// "untrusted-broker", "tls-handshake", "tls-timeout", "login", "no-token-keys", "version", "too-large" or "too-many"), and State is the listener's
 	// security protocol. Code is then -1 if the connection was closed without a response.
-	// For a batch with INVALID_RECORD, State is "compacted"
+	// For EndTxn, State is "commit" or "abort". For a batch with INVALID_RECORD, State is "compacted"
 	// or "not-compacted", as its topic is, or "large-record" if a record exceeds max.decompressed.message.bytes. If a batch fails while
 	// the broker stops, Action is Disconnect, Code is -1, and RealCode is its error.
 	Refused

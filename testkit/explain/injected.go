@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -140,7 +139,7 @@ func (p *past) findFault(cause Cause) (fault *history.Event, do string) {
 		return fault, onlyLate
 	case cause == EpochBump, cause == NotAdded, cause == NothingOpen:
 		fault = lateBy(p.h, p.e.Event)
-		if isAbort := strings.Contains(p.e.Reason, "change to PrepareAbort"); fault == nil && cause == NothingOpen && isAbort {
+		if fault == nil && cause == NothingOpen && p.e.State == "abort" {
 			return faultSinceLastBegin(p.h, p.e.Event), abortsToBeSafe
 		}
 		return fault, onlyLate
