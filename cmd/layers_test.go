@@ -267,3 +267,35 @@ func TestTopLevelHasNoOtherPackages(t *testing.T) {
 		}
 	}
 }
+
+// importChain returns a shortest chain of imports, outside of tests, that leads from one of our packages to another, or nil.
+func importChain(all []importing, from, to string) []string {
+	seen := map[string]bool{from: true}
+	for chains := [][]string{{from}}; len(chains) > 0; chains = chains[1:] {
+		last := chains[0][len(chains[0])-1]
+		if last == to {
+			return chains[0]
+		}
+		for _, i := range all {
+			target, ours := strings.CutPrefix(i.path, module+"/")
+			if ours && !i.test && !seen[target] && path.Dir(i.file) == last {
+				seen[target] = true
+				chains = append(chains, append(slices.Clone(chains[0]), target))
+			}
+		}
+	}
+	return nil
+}
+
+// The first test of each user compiles all that brokertest imports.
+func TestBrokertestLeavesOutTheConsole(t *testing.T) {
+	all := imports(t)
+	for _, useless := range []string{"testkit/console", "testkit/console/page", "testkit/search"} {
+		if chain := importChain(all, "broker/brokertest", useless); chain != nil {
+			t.Error(strings.Join(chain, " imports "))
+		}
+		if importChain(all, "cmd/oncelog", useless) == nil {
+			t.Errorf("the test does not find that the program has %s", useless)
+		}
+	}
+}

@@ -209,12 +209,12 @@ func (l *led) setCounts() {
 		AtMost: !exact || !readable.Exact, Counting: l.counting || c.shrunk && l.counted, Sent: -1, Acknowledged: -1,
 	}
 	if c.compacted {
-		l.compacted = c
+		l.StoredBetween = c.stored
 	}
 }
 
 // countNewest adds to the stored records of p those in its batches after the counted ones, which a majority may not have yet.
-func (p *Partition) countNewest() {
+func countNewest(p *Partition) {
 	for _, b := range p.Batches {
 		if b.Base == p.Counts.End {
 			p.Counts.End = b.Last + 1
@@ -223,15 +223,4 @@ func (p *Partition) countNewest() {
 			}
 		}
 	}
-}
-
-// Kept returns how many of the records that were written from the offset first to last are among the stored ones of p.Counts.
-// It is valid only during a call of Config.Copies.
-func (p *Partition) Kept(first, last int64) int64 {
-	from, to := max(first, p.LogStartOffset), min(last+1, p.Counts.End)
-	if p.compacted == nil {
-		return max(to-from, 0)
-	}
-	records, _ := p.compacted.stored(from, to)
-	return records
 }

@@ -32,7 +32,7 @@ func (s *Server) batchesBefore(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	topic, log := state.find(p.Get("topic"), int32(*partition))
+	topic, log := findPartition(state, p.Get("topic"), int32(*partition))
 	if log == nil {
 		return nil, notFound{fmt.Errorf("the console does not show a partition %s-%d", p.Get("topic"), *partition)}
 	}
@@ -50,8 +50,8 @@ func (s *Server) batchesBefore(r *http.Request) (any, error) {
 	return log.Batches, nil
 }
 
-// find returns a partition of s with its topic, or nil.
-func (s *State) find(topic string, partition int32) (*Topic, *Partition) {
+// findPartition returns a partition of s with its topic, or nil.
+func findPartition(s *State, topic string, partition int32) (*Topic, *Partition) {
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		if at := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.Partition == partition }); t.Name == topic && at >= 0 {
@@ -81,14 +81,14 @@ var errSettled = errors.New("all outcomes are known")
 // readSettled returns the last maxBatches batches of p between two offsets. It reads on to the markers of their transactions.
 func (v *view) readSettled(ctx context.Context, t *Topic, p *Partition, from, before int64) ([]Batch, error) {
 	leader := kadm.PartitionDetail{Topic: t.Name, Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch}
-	detail := kadm.TopicDetail{Topic: t.Name, ID: t.id, Partitions: kadm.PartitionDetails{p.Partition: leader}}
-	show, buffers := v.cfg.Text.formatter(t.Name, t.id, t.Internal), &record.Buffers{MaxBytes: maxInflated}
+	detail := kadm.TopicDetail{Topic: t.Name, ID: t.RawID, Partitions: kadm.PartitionDetails{p.Partition: leader}}
+	show, buffers := v.cfg.Text.formatter(t.Name, t.RawID, t.Internal), &record.Buffers{MaxBytes: maxInflated}
 	batches, markers, awaited := []Batch{}, []Batch{}, map[int64]bool{} // awaited has the producers whose next marker is needed
 	_, err := logread.Batches(ctx, v.client, detail, p.Partition, from, func(b record.Batch) error {
 		switch {
 		case b.BaseOffset() < before:
 			batches = append(batches[max(len(batches)+1-maxBatches, 0):], batchOf(b, show, buffers))
-			if b.IsTransactional() && !p.isOpenAt(b.ProducerID(), b.BaseOffset()) {
+			if b.IsTransactional() && !isOpenAt(p, b.ProducerID(), b.BaseOffset()) {
 				awaited[b.ProducerID()] = true
 			}
 		case b.IsControl() && awaited[b.ProducerID()]:
@@ -111,7 +111,7 @@ func (v *view) readSettled(ctx context.Context, t *Topic, p *Partition, from, be
 }
 
 // isOpenAt reports whether a producer's batch at offset is known to belong to its open transaction.
-func (p *Partition) isOpenAt(producerID, offset int64) bool {
+func isOpenAt(p *Partition, producerID, offset int64) bool {
 	return slices.ContainsFunc(p.Producers, func(q Producer) bool {
 		return q.ProducerID == producerID && q.TxnFirstOffset >= 0 && q.TxnFirstOffset <= offset
 	})

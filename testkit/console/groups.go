@@ -82,7 +82,7 @@ func (n *node) queryClassic(ctx context.Context, ids []string) error {
 			continue // of another protocol, or gone since it was listed
 		}
 		g.State, g.Members = described.State, ClassicMembers(&described)
-		g.described = true
+		g.Described = true
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (n *node) queryConsumer(ctx context.Context, ids []string) error {
 			continue
 		}
 		g.State, g.Generation, g.Members = described.State, described.Epoch, ConsumerMembers(&described)
-		g.described = true
+		g.Described = true
 	}
 	return nil
 }
@@ -127,22 +127,22 @@ func (n *node) queryCommitted(ctx context.Context, ids []string) error {
 	}
 	for _, of := range response.Groups {
 		g := n.group(of.Group)
-		g.fetched, g.code = true, of.ErrorCode
+		g.Fetched, g.ErrorCode = true, of.ErrorCode
 		for _, t := range of.Topics {
 			t.Topic = cmp.Or(t.Topic, n.names[t.TopicID])
 			for _, p := range t.Partitions {
-				g.code = cmp.Or(g.code, p.ErrorCode)
+				g.ErrorCode = cmp.Or(g.ErrorCode, p.ErrorCode)
 				if p.ErrorCode == 0 && p.Offset >= 0 {
-					g.Offsets = append(g.Offsets, Offset{TopicAndPart: TopicAndPart{t.Topic, p.Partition}, Committed: p.Offset, Lag: -1})
+					g.Offsets = append(g.Offsets, Offset{TopicAndPart: TopicAndPart{Topic: t.Topic, Partition: p.Partition}, Committed: p.Offset, Lag: -1})
 				}
 			}
 		}
-		g.sortOffsets()
+		sortOffsets(g)
 	}
 	return nil
 }
 
-func (g *Group) sortOffsets() {
+func sortOffsets(g *Group) {
 	slices.SortFunc(g.Offsets, func(a, b Offset) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})

@@ -51,7 +51,7 @@ func (v *view) addInternals(s *State) {
 				}
 			}
 			v.addLeaderState(&t, p)
-			p.countNewest()
+			countNewest(p)
 		}
 	}
 	v.addShareDeliveries(s)
@@ -100,7 +100,7 @@ func (v *view) addLeaderState(t *Topic, p *Partition) {
 	}
 	if next < end {
 		if raw, err := held.Read(next, fetchBytes); err == nil { // otherwise it was closed just now
-			p.Batches = append(p.Batches, batchesFrom(next, raw, v.cfg.Text.formatter(t.Name, t.id, t.Internal))...)
+			p.Batches = append(p.Batches, batchesFrom(next, raw, v.cfg.Text.formatter(t.Name, t.RawID, t.Internal))...)
 			p.Batches = slices.Delete(p.Batches, 0, max(len(p.Batches)-maxBatches, 0))
 			settle(p.Batches)
 		}
@@ -109,7 +109,7 @@ func (v *view) addLeaderState(t *Topic, p *Partition) {
 	for i := range p.Producers {
 		known := &p.Producers[i]
 		held.Window(known.ProducerID, func(sequence, lastSequence int32, base int64) {
-			known.Window = append(known.Window, Remembered{sequence, lastSequence, base})
+			known.Window = append(known.Window, Remembered{Sequence: sequence, LastSequence: lastSequence, Base: base})
 		})
 	}
 }

@@ -12,38 +12,6 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A GroupOverview describes a group. /api/overview omits Clients and Offsets. In /api/topic, the numbers are for that topic.
-type GroupOverview struct {
-	Name    string `json:"name"`
-	Type    string `json:"type"` // "classic", "consumer" (KIP-848) or "share" (KIP-932)
-	State   string `json:"state"`
-	Members int    `json:"members"`
-	// Progress is "current" if no record is left after the committed offsets, and "behind" if Lag is positive. If Lag is 0, it is
-	// "missed" if Deleted is positive, or else "partial" if Uncommitted is. It is "none" if the group has committed nothing, and
-	// "unknown" if the lag cannot be computed.
-	Progress    string `json:"progress"`
-	Lag         int64  `json:"lag"`                 // the sum for the partitions with a committed offset; -1 for "none" and "unknown"
-	ExactLag    bool   `json:"exact_lag,omitempty"` // Lag is the number of records, and not only an upper bound
-	Deleted     int64  `json:"deleted"`             // the offsets that were deleted before the group committed them, which Lag does not count
-	Uncommitted int    `json:"uncommitted"`         // the partitions of its topics that are not empty and have no committed offset
-	Error       string `json:"error,omitempty"`     // why the offsets are not known
-
-	Clients []Member         `json:"clients,omitempty"`
-	Offsets []groupPartition `json:"offsets,omitempty"` // all partitions of the topics in which it has offsets or members
-}
-
-// A groupPartition is the position of a group in a partition. Committed is -1 without a commit. Lag is an upper bound of the
-// committed and open records after it.
-type groupPartition struct {
-	Offset
-	Start    int64    `json:"start"`
-	End      int64    `json:"end"`
-	ExactLag bool     `json:"exact_lag,omitempty"` // Lag and Skipped are exact; otherwise Skipped is a lower bound
-	Skipped  int64    `json:"skipped,omitempty"`   // offsets with a marker, an aborted record or no record, which Lag does not count
-	Blocked  bool     `json:"blocked,omitempty"`   // the next record is in or after an open transaction
-	Clients  []string `json:"clients,omitempty"`   // the client ids of the members that have the partition
-}
-
 // shortLags returns, for each partition in logs that is not counted, the largest lag of any of groups that is positive and at most
 // firstStretch offsets. So short a lag may consist only of transaction markers and aborted records.
 func shortLags(groups []Group, logs map[TopicAndPart]*led) map[*led]int64 {
@@ -100,21 +68,21 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 	free := maxGroupPartitions
 	for _, g := range groupsByRank(groups) {
 		one := GroupOverview{Name: g.ID, Type: g.Type, State: g.State, Members: -1, Clients: g.Members}
-		if g.described {
+		if g.Described {
 			one.Members = len(g.Members)
 		}
 		switch {
-		case !g.fetched:
+		case !g.Fetched:
 			one.Error = "its coordinator did not return its offsets"
-		case g.code != 0:
-			one.Error = kerr.ErrorForCode(g.code).Error()
+		case g.ErrorCode != 0:
+			one.Error = kerr.ErrorForCode(g.ErrorCode).Error()
 		case free <= 0:
 			one.Error = fmt.Sprintf("other groups have reached the console's limit of %d partitions", maxGroupPartitions)
 		default:
 			one.Offsets = v.partitionsOf(&g, logs)
 			free -= len(one.Offsets)
 		}
-		one.summarize()
+		summarizeGroup(&one)
 		v.groups = append(v.groups, one)
 	}
 	slices.SortFunc(v.groups, func(a, b GroupOverview) int { return cmp.Compare(a.Name, b.Name) })
@@ -122,12 +90,12 @@ func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
 
 // partitionsOf returns the committed offset, lag and assigned clients of g for each partition of the topics in which it
 // has offsets, assignments or subscriptions, sorted by topic and partition.
-func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupPartition {
-	rows := map[TopicAndPart]*groupPartition{}
+func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []GroupPartition {
+	rows := map[TopicAndPart]*GroupPartition{}
 	topics := map[string]bool{}
-	row := func(at TopicAndPart) *groupPartition {
+	row := func(at TopicAndPart) *GroupPartition {
 		if rows[at] == nil {
-			rows[at] = &groupPartition{TopicAndPart: at, Committed: -1, Lag: -1, Start: -1, End: -1}
+			rows[at] = &GroupPartition{TopicAndPart: at, Committed: -1, Lag: -1, Start: -1, End: -1}
 			topics[at.Topic] = true
 		}
 		return rows[at]
@@ -139,32 +107,32 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 		for _, at := range m.Assignment {
 			row(at).Clients = append(row(at).Clients, m.ClientID)
 		}
-		for _, name := range m.topics {
+		for _, name := range m.Subscription {
 			topics[name] = true
 		}
 	}
 	for _, name := range slices.Collect(maps.Keys(topics)) {
 		if t := v.topic(name); t != nil {
 			for _, l := range t.Logs {
-				row(TopicAndPart{name, l.Partition})
+				row(TopicAndPart{Topic: name, Partition: l.Partition})
 			}
 		}
 	}
-	all := make([]groupPartition, 0, len(rows))
+	all := make([]GroupPartition, 0, len(rows))
 	for at, p := range rows {
-		p.measure(logs[at])
+		measureLag(p, logs[at])
 		p.ExactLag = p.ExactLag && p.Lag > 0 && g.Type != shareType
 		all = append(all, *p)
 	}
-	slices.SortFunc(all, func(a, b groupPartition) int {
+	slices.SortFunc(all, func(a, b GroupPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return all
 }
 
-// measure computes the group's lag in the partition l, not counting known markers and aborted records, and sets Start,
+// measureLag computes the group's lag in the partition l, not counting known markers and aborted records, and sets Start,
 // End, Lag, ExactLag, Skipped and Blocked. On entry, Lag is the broker's figure for a share group, or -1.
-func (p *groupPartition) measure(l *led) {
+func measureLag(p *GroupPartition, l *led) {
 	reported := p.Lag
 	p.Lag = -1
 	if !l.known() {
@@ -177,9 +145,9 @@ func (p *groupPartition) measure(l *led) {
 	next := max(p.Committed, p.Start)
 	var first int64 // no committed record is before it
 	if l.counted {
-		first = p.skipCounted(l, next)
+		first = skipCounted(p, l, next)
 	} else {
-		first = p.skipNewest(l, next)
+		first = skipNewest(p, l, next)
 	}
 	p.Lag = p.End - next - p.Skipped
 	if reported >= 0 && reported < p.Lag { // a share group is done with records after its start offset
@@ -189,7 +157,7 @@ func (p *groupPartition) measure(l *led) {
 }
 
 // skipCounted sets Skipped and ExactLag for the offsets from next on. It returns an offset before which they have no committed record.
-func (p *groupPartition) skipCounted(l *led, next int64) (first int64) {
+func skipCounted(p *GroupPartition, l *led, next int64) (first int64) {
 	left := l.ledger.between(next, p.End)
 	p.Skipped, p.ExactLag = max(p.End-next-left.Committed-left.Open, 0), left.Exact
 	if l.ledger.between(next, l.LastStableOffset).Committed == 0 {
@@ -199,7 +167,7 @@ func (p *groupPartition) skipCounted(l *led, next int64) (first int64) {
 }
 
 // skipNewest is like skipCounted, but knows only the newest batches.
-func (p *groupPartition) skipNewest(l *led, next int64) (first int64) {
+func skipNewest(p *GroupPartition, l *led, next int64) (first int64) {
 	first = next
 	for _, b := range l.Batches {
 		if b.Last >= next && b.Last < p.End && (b.Control != "" || b.Outcome == aborted) {
@@ -212,8 +180,8 @@ func (p *groupPartition) skipNewest(l *led, next int64) (first int64) {
 	return first
 }
 
-// summarize sets the group's Progress and its totals Lag, ExactLag, Deleted and Uncommitted from Offsets and Error.
-func (g *GroupOverview) summarize() {
+// summarizeGroup sets the group's Progress and its totals Lag, ExactLag, Deleted and Uncommitted from Offsets and Error.
+func summarizeGroup(g *GroupOverview) {
 	g.Lag, g.Deleted = 0, 0
 	g.Uncommitted = 0
 	committed, exact := false, true

@@ -7,28 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Member is a member of a group, with its partitions.
-type Member struct {
-	ID         string         `json:"id"`
-	ClientID   string         `json:"client"`
-	Protocol   string         `json:"protocol"` // "classic" or "consumer", groups of the new protocol can have both; or "share"
-	Epoch      int32          `json:"epoch"`    // -1 in classic groups
-	Assignment []TopicAndPart `json:"assignment"`
-
-	// The remaining fields are set only for groups of the new protocol (KIP-848).
-	Target   []TopicAndPart `json:"target,omitempty"`    // its assignment once the group is stable
-	GivesUp  []TopicAndPart `json:"gives_up,omitempty"`  // partitions that it still has to revoke
-	WaitsFor []Wait         `json:"waits_for,omitempty"` // partitions that it gets once others have revoked them
-
-	topics []string // its subscription
-}
-
-// A Wait names a partition that another member still has.
-type Wait struct {
-	TopicAndPart
-	Member string `json:"member"` // its id
-}
-
 // ClassicMembers returns the members of a classic group, with their assignments, from a DescribeGroups response.
 func ClassicMembers(described *kmsg.DescribeGroupsResponseGroup) []Member {
 	members := []Member{}
@@ -43,7 +21,7 @@ func ClassicMembers(described *kmsg.DescribeGroupsResponseGroup) []Member {
 		}
 		var subscription kmsg.ConsumerMemberMetadata
 		if described.ProtocolType == "consumer" && subscription.ReadFrom(m.ProtocolMetadata) == nil {
-			one.topics = subscription.Topics
+			one.Subscription = subscription.Topics
 		}
 		members = append(members, one)
 	}
@@ -57,7 +35,7 @@ func ConsumerMembers(described *kmsg.ConsumerGroupDescribeResponseGroup) []Membe
 	owners := map[TopicAndPart]string{}
 	for _, m := range described.Members {
 		one := Member{ID: m.MemberID, ClientID: m.ClientID, Protocol: "consumer", Epoch: m.MemberEpoch, Assignment: assigned(m.Assignment), Target: assigned(m.TargetAssignment)}
-		one.topics = m.SubscribedTopics
+		one.Subscription = m.SubscribedTopics
 		if m.MemberType == 0 {
 			one.Protocol = "classic"
 		}
@@ -76,7 +54,7 @@ func ConsumerMembers(described *kmsg.ConsumerGroupDescribeResponseGroup) []Membe
 		}
 		for _, p := range m.Target {
 			if owner := owners[p]; owner != "" && owner != m.ID {
-				m.WaitsFor = append(m.WaitsFor, Wait{p, owner})
+				m.WaitsFor = append(m.WaitsFor, Wait{TopicAndPart: p, Member: owner})
 			}
 		}
 	}
@@ -92,7 +70,7 @@ func ShareMembers(described *kmsg.ShareGroupDescribeResponseGroup) []Member {
 			has.TopicPartitions = append(has.TopicPartitions, kmsg.AssignmentTopicPartition(t))
 		}
 		members = append(members, Member{
-			ID: m.MemberID, ClientID: m.ClientID, Protocol: "share", Epoch: m.MemberEpoch, Assignment: assigned(has), topics: m.SubscribedTopicNames,
+			ID: m.MemberID, ClientID: m.ClientID, Protocol: "share", Epoch: m.MemberEpoch, Assignment: assigned(has), Subscription: m.SubscribedTopicNames,
 		})
 	}
 	slices.SortFunc(members, func(a, b Member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })

@@ -30,46 +30,6 @@ type Overview struct {
 	Warnings  []string          `json:"warnings"`   // failed queries, with their errors
 }
 
-// A TopicOverview describes a topic. Only /api/topic returns the fields from Logs on.
-type TopicOverview struct {
-	Name       string `json:"name"`
-	ID         string `json:"id,omitempty"` // as in the State
-	Internal   bool   `json:"internal"`
-	Partitions int    `json:"partitions"`
-	// Records is the sum of end minus start offsets. It also counts transaction markers, aborted records and compacted records.
-	Records int64 `json:"records"`
-	// Count is the exact number of records, including aborted ones. It is -1 until the logs are counted, and
-	// in a console that has not started the brokers.
-	Count int64 `json:"count"`
-	Bytes int64 `json:"bytes"` // of the leaders' logs, without other replicas
-
-	Logs      []logOverview   `json:"logs,omitempty"`
-	Settings  []setting       `json:"settings,omitempty"`   // those that are set for this topic come first
-	Groups    []GroupOverview `json:"groups,omitempty"`     // with offsets or assignments in this topic, and those whose offsets are unknown
-	AllGroups bool            `json:"all_groups,omitempty"` // false: some groups may be missing
-	Warnings  []string        `json:"warnings,omitempty"`
-	// TwoReplicas is true if a partition has two replicas and the brokers are oncelog's, which need both of them.
-	TwoReplicas bool `json:"two_replicas,omitempty"`
-}
-
-// A logOverview describes one partition.
-type logOverview struct {
-	Partition int32   `json:"partition"`
-	Leader    int32   `json:"leader"`
-	Replicas  []int32 `json:"replicas"`
-	ISR       []int32 `json:"isr"`
-	Start     int64   `json:"start"`
-	Stable    int64   `json:"lso"`
-	End       int64   `json:"end"` // the high watermark
-	Bytes     int64   `json:"bytes"`
-}
-
-type setting struct {
-	Name    string `json:"name"`
-	Value   string `json:"value"`
-	Changed bool   `json:"changed"` // it is set for this topic
-}
-
 // A notFound is the error for a name that does not exist.
 type notFound struct{ error }
 
@@ -152,7 +112,7 @@ func (s *Server) topicWithGroups(ctx context.Context, name string) (*TopicOvervi
 	t := *found.topic(name)
 	t.AllGroups = found.allGroups
 	for _, g := range found.groups {
-		var here []groupPartition
+		var here []GroupPartition
 		for _, o := range g.Offsets {
 			if o.Topic == name {
 				here = append(here, o)
@@ -160,7 +120,7 @@ func (s *Server) topicWithGroups(ctx context.Context, name string) (*TopicOvervi
 		}
 		if len(here) > 0 || g.Error != "" {
 			g.Clients, g.Offsets = nil, here
-			g.summarize()
+			summarizeGroup(&g)
 			t.Groups = append(t.Groups, g)
 		}
 	}
@@ -179,7 +139,7 @@ func (s *Server) topicOverview(r *http.Request) (any, error) {
 	if t.Settings, err = s.settings(r.Context(), name); err != nil {
 		t.Warnings = append(t.Warnings, "settings: "+err.Error())
 	}
-	if slices.ContainsFunc(t.Logs, func(l logOverview) bool { return len(l.Replicas) == 2 }) {
+	if slices.ContainsFunc(t.Logs, func(l LogOverview) bool { return len(l.Replicas) == 2 }) {
 		if t.TwoReplicas, err = s.showsOncelog(r.Context()); err != nil {
 			t.Warnings = append(t.Warnings, "whether two replicas survive a failure: "+err.Error())
 		}
@@ -215,7 +175,7 @@ func (s *Server) askAnyNode(ctx context.Context, request kmsg.Request) (kmsg.Res
 }
 
 // settings returns the configuration of a topic, sorted by name, with the settings that the topic overrides first.
-func (s *Server) settings(ctx context.Context, topic string) (all []setting, err error) {
+func (s *Server) settings(ctx context.Context, topic string) (all []Setting, err error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	resource := protocol.Append(&request.Resources)
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic
@@ -223,14 +183,15 @@ func (s *Server) settings(ctx context.Context, topic string) (all []setting, err
 	if err != nil {
 		return nil, err
 	}
-	var defaults []setting
+	var defaults []Setting
 	for _, r := range response.(*kmsg.DescribeConfigsResponse).Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 			return nil, err
 		}
 		slices.SortFunc(r.Configs, func(a, b kmsg.DescribeConfigsResponseResourceConfig) int { return cmp.Compare(a.Name, b.Name) })
 		for _, c := range r.Configs {
-			if one := (setting{c.Name, protocol.ValueOr(c.Value, ""), c.Source == kmsg.ConfigSourceDynamicTopicConfig}); one.Changed {
+			changed := c.Source == kmsg.ConfigSourceDynamicTopicConfig
+			if one := (Setting{Name: c.Name, Value: protocol.ValueOr(c.Value, ""), Changed: changed}); changed {
 				all = append(all, one)
 			} else {
 				defaults = append(defaults, one)

@@ -122,7 +122,7 @@ func (p *processor) command(do func(context.Context) error) func(context.Context
 
 // fail makes all later commands fail because of err, and returns their error.
 func (p *processor) fail(err error) error {
-	p.failure = fmt.Errorf("the consumer has failed, and must be restarted: %s", explain(err, nil))
+	p.failure = fmt.Errorf("the consumer has failed, and must be restarted: %s", errorText(err, nil))
 	return p.failure
 }
 

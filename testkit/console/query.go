@@ -41,10 +41,10 @@ func (n *node) find(topic string, partition int32) *led {
 	if n.index == nil {
 		n.index = make(map[TopicAndPart]*led, len(n.led))
 		for _, l := range n.led {
-			n.index[TopicAndPart{l.topic, l.partition}] = l
+			n.index[TopicAndPart{Topic: l.topic, Partition: l.partition}] = l
 		}
 	}
-	return n.index[TopicAndPart{topic, partition}]
+	return n.index[TopicAndPart{Topic: topic, Partition: partition}]
 }
 
 // queryOffsets sends ListOffsets requests, and sets the log start offset, last stable offset and high watermark of each
@@ -189,7 +189,7 @@ func (n *node) queryTransactions(ctx context.Context) error {
 func places(topic string, partitions []int32) []TopicAndPart {
 	all := make([]TopicAndPart, 0, len(partitions))
 	for _, p := range partitions {
-		all = append(all, TopicAndPart{topic, p})
+		all = append(all, TopicAndPart{Topic: topic, Partition: p})
 	}
 	return all
 }

@@ -157,7 +157,7 @@ func keepPartitions(topics []kmsg.MetadataResponseTopic, first []TopicAndPart, l
 	removed := map[string]int{}
 	for i, t := range topics {
 		topics[i].Partitions = slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool {
-			return !isKept[TopicAndPart{nameOf(t), p.Partition}]
+			return !isKept[TopicAndPart{Topic: nameOf(t), Partition: p.Partition}]
 		})
 		removed[nameOf(t)] = len(t.Partitions) - len(topics[i].Partitions)
 	}
@@ -177,7 +177,7 @@ func inTurns(topics []kmsg.MetadataResponseTopic, hasRecords recordCheck) (all [
 	for _, t := range topics {
 		own := make([]entry, len(t.Partitions))
 		for i, p := range t.Partitions {
-			own[i] = entry{at: TopicAndPart{nameOf(t), p.Partition}, rank: topicRank(t)}
+			own[i] = entry{at: TopicAndPart{Topic: nameOf(t), Partition: p.Partition}, rank: topicRank(t)}
 			if !hasRecords(nameOf(t), p) {
 				own[i].empty = 1
 			}

@@ -123,7 +123,7 @@ func readError(err error) error {
 }
 
 func readRecordOf(r *kgo.Record, show formatter) ReadRecord {
-	return ReadRecord{r.Partition, Record{r.Offset, show(true, r.Key), show(false, r.Value)}}
+	return ReadRecord{r.Partition, Record{Offset: r.Offset, Key: show(true, r.Key), Value: show(false, r.Value)}}
 }
 
 // read polls client and passes each record, formatted by show, to emit. It always returns an error that says why it

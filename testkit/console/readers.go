@@ -8,14 +8,6 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A Reader is a consumer's connection that reads a partition from one broker. Readers are tracked only in clusters with racks.
-type Reader struct {
-	Client     string `json:"client"`
-	Rack       string `json:"rack"` // the consumer's; empty if it has none
-	Node       int32  `json:"node"`
-	Connection int64  `json:"connection"`
-}
-
 // maxPartitionReaders limits the readers of a partition that a State lists.
 const maxPartitionReaders = 20
 
@@ -49,7 +41,7 @@ func (r *readers) update(ring *event.Ring) {
 }
 
 func (r *readers) apply(e *event.Event) {
-	key := readerKey{TopicAndPart{e.Topic, e.Partition}, e.Node, e.Conn}
+	key := readerKey{TopicAndPart{Topic: e.Topic, Partition: e.Partition}, e.Node, e.Conn}
 	switch {
 	case e.Kind == event.Broker && (e.State == "started" || e.State == "stopped" || e.State == "killed"):
 		maps.DeleteFunc(r.reading, func(k readerKey, _ Reader) bool { return k.node == e.Node })
@@ -72,7 +64,7 @@ func (r *readers) addTo(s *State) {
 	}
 	for _, t := range s.Topics {
 		for i := range t.Partitions {
-			all := byPartition[TopicAndPart{t.Name, t.Partitions[i].Partition}]
+			all := byPartition[TopicAndPart{Topic: t.Name, Partition: t.Partitions[i].Partition}]
 			slices.SortFunc(all, func(a, b Reader) int {
 				return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Connection, b.Connection))
 			})

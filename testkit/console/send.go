@@ -225,7 +225,7 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 	for i, r := range records {
 		sent[i] = SentRecord{Value: shorten(r.Value), Partition: r.Partition, Offset: r.Offset}
 		if err := byRecord[r]; err != nil {
-			sent[i].Offset, sent[i].Error = -1, explain(err, r)
+			sent[i].Offset, sent[i].Error = -1, errorText(err, r)
 			if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 				unknown++
 			}
@@ -279,7 +279,7 @@ func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record,
 		sent.Transaction = ""
 		isExplained := slices.ContainsFunc(sent.Records, func(r SentRecord) bool { return strings.HasSuffix(r.Error, fencedAdvice) })
 		if !isExplained {
-			sent.Error = fmt.Sprintf("the broker did not %s the transaction: %s", end, explain(err, nil))
+			sent.Error = fmt.Sprintf("the broker did not %s the transaction: %s", end, errorText(err, nil))
 		}
 		return sent, nil
 	}
@@ -301,9 +301,9 @@ func SizeLimit(ctx context.Context, client *kgo.Client, topic string) string {
 
 const fencedAdvice = "The transaction timed out, or a newer producer has taken its place. Send again to start another"
 
-// explain returns a message for the user about a produce or transaction error, with advice where possible. r is the
+// errorText returns a message for the user about a produce or transaction error, with advice where possible. r is the
 // failed record, or nil.
-func explain(err error, r *kgo.Record) string {
+func errorText(err error, r *kgo.Record) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):
 		return "no response arrived in time, so the client gave up. The broker may have stored the record all the same"

@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/internal/iomutex"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/console/page"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 	"github.com/oncelog/oncelog/testkit/search"
 )
 
@@ -123,7 +124,7 @@ type cachedState struct {
 }
 
 // ClientID is the client ID with which the console queries the brokers.
-const ClientID = "oncelog-console"
+const ClientID = snapshot.ClientID
 
 const (
 	// freshness is how long a cached State is reused.

@@ -38,7 +38,7 @@ func (n *node) queryShare(ctx context.Context, ids []string) error {
 		}
 		g.State, g.Generation = described.GroupState, described.GroupEpoch
 		g.Members = ShareMembers(&described)
-		g.described = true
+		g.Described = true
 	}
 	return n.queryShareOffsets(ctx, ids)
 }
@@ -56,24 +56,24 @@ func (n *node) queryShareOffsets(ctx context.Context, ids []string) error {
 	}
 	for _, of := range response.Groups {
 		g := n.group(of.GroupID)
-		g.fetched, g.code = true, of.ErrorCode
+		g.Fetched, g.ErrorCode = true, of.ErrorCode
 		for _, t := range of.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 {
-					g.code = cmp.Or(g.code, p.ErrorCode)
+					g.ErrorCode = cmp.Or(g.ErrorCode, p.ErrorCode)
 					continue
 				}
-				g.Offsets = append(g.Offsets, Offset{TopicAndPart: TopicAndPart{t.Topic, p.Partition}, Committed: p.StartOffset, Lag: p.Lag})
+				g.Offsets = append(g.Offsets, Offset{TopicAndPart: TopicAndPart{Topic: t.Topic, Partition: p.Partition}, Committed: p.StartOffset, Lag: p.Lag})
 			}
 		}
-		g.sortOffsets()
+		sortOffsets(g)
 	}
 	return nil
 }
 
 // dropUnstarted removes the group offsets that are negative, which belong to partitions that a share group has not
 // started to consume.
-func (s *State) dropUnstarted() {
+func dropUnstarted(s *State) {
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		g.Offsets = slices.DeleteFunc(g.Offsets, func(o Offset) bool { return o.Committed < 0 })
@@ -85,7 +85,7 @@ func (v *view) addShareDeliveries(s *State) {
 	partitions := map[TopicAndPart]*Partition{}
 	for _, t := range s.Topics {
 		for i := range t.Partitions {
-			partitions[TopicAndPart{t.Name, t.Partitions[i].Partition}] = &t.Partitions[i]
+			partitions[TopicAndPart{Topic: t.Name, Partition: t.Partitions[i].Partition}] = &t.Partitions[i]
 		}
 	}
 	remaining := allDelivered
@@ -97,7 +97,7 @@ func (v *view) addShareDeliveries(s *State) {
 				continue
 			}
 			if held := v.cfg.Inside.Replica(p.Leader, o.Topic, o.Partition); held != nil {
-				o.setDeliveries(held, g.ID, p.HighWatermark, min(remaining, maxDelivered))
+				setDeliveries(o, held, g.ID, p.HighWatermark, min(remaining, maxDelivered))
 				remaining -= len(o.Records)
 			}
 		}
@@ -106,7 +106,7 @@ func (v *view) addShareDeliveries(s *State) {
 
 // setDeliveries sets the start offset, the lag and up to limit delivered ranges of a share group from the partition's
 // leader. It does nothing if the leader has no state for the group.
-func (o *Offset) setDeliveries(leader Copy, group string, highWatermark int64, limit int) {
+func setDeliveries(o *Offset, leader Copy, group string, highWatermark int64, limit int) {
 	records := []Delivered{}
 	more := 0
 	done := int64(0)

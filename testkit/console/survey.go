@@ -120,7 +120,7 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 	logs := map[TopicAndPart]*led{}
 	for _, l := range v.layOut(state, metadata, nodes, nil) {
 		l.internal = true // the survey does not decode records
-		logs[TopicAndPart{l.topic, l.partition}] = l
+		logs[TopicAndPart{Topic: l.topic, Partition: l.partition}] = l
 	}
 	for _, n := range nodes {
 		if n.silent = !v.mayRespond(n.id); n.silent {
@@ -205,15 +205,16 @@ func (v *survey) addTopics(topics []Topic, logs map[TopicAndPart]*led) {
 			one.Records, one.Count, one.Bytes = -1, -1, -1
 		}
 		for _, p := range t.Partitions {
-			l := logs[TopicAndPart{t.Name, p.Partition}]
+			l := logs[TopicAndPart{Topic: t.Name, Partition: p.Partition}]
 			records := max(p.HighWatermark-p.LogStartOffset, 0)
 			if !l.known() {
 				records, unknown = -1, append(unknown, l)
 			}
 			one.Records, one.Bytes = addKnown(one.Records, records), addKnown(one.Bytes, l.size)
 			one.Count = addKnown(one.Count, l.exactCount())
-			one.Logs = append(one.Logs, logOverview{
-				p.Partition, p.Leader, p.Replicas, p.ISR, p.LogStartOffset, p.LastStableOffset, p.HighWatermark, l.size,
+			one.Logs = append(one.Logs, LogOverview{
+				Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
+				Start: p.LogStartOffset, Stable: p.LastStableOffset, End: p.HighWatermark, Bytes: l.size,
 			})
 			if t.Name == "__consumer_offsets" && !l.known() {
 				v.allGroups = false // the metadata leaves out a coordinator that is down

@@ -208,7 +208,7 @@ func batchOf(b record.Batch, show formatter, buffers *record.Buffers) Batch {
 		if err != nil || len(one.Records) == maxRecords {
 			break // too large to decompress, or an unknown codec
 		}
-		one.Records = append(one.Records, Record{r.Offset, show(true, r.Key), show(false, r.Value)})
+		one.Records = append(one.Records, Record{Offset: r.Offset, Key: show(true, r.Key), Value: show(false, r.Value)})
 	}
 	return one
 }

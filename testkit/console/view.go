@@ -123,7 +123,7 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	if v.cfg.Copies != nil {
 		v.cfg.Copies(ctx, v.client, s)
 	}
-	s.dropUnstarted()
+	dropUnstarted(s)
 	return s, nil
 }
 
@@ -246,7 +246,7 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node, first [
 			s.Warnings = append(s.Warnings, apiname.InErrorText(fmt.Sprintf("topic %s: %v", nameOf(t), err)))
 			continue
 		}
-		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions)), id: t.TopicID}
+		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions)), RawID: t.TopicID}
 		topic.Omitted = omitted[topic.Name]
 		if t.TopicID != [16]byte{} {
 			topic.ID = base64.RawURLEncoding.EncodeToString(t.TopicID[:])
@@ -318,7 +318,7 @@ func (v *view) collect(s *State, nodes []*node) {
 	ends := map[TopicAndPart]int64{}
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
-			ends[TopicAndPart{t.Name, p.Partition}] = p.HighWatermark
+			ends[TopicAndPart{Topic: t.Name, Partition: p.Partition}] = p.HighWatermark
 		}
 	}
 	for _, g := range s.Groups {

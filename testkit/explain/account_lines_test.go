@@ -13,7 +13,6 @@ import (
 
 	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
-	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 func (s *stage) createAgain() {
@@ -125,7 +124,7 @@ func TestWhatATestHasUsedComesFirstAndIdleOthersShareALine(t *testing.T) {
 		s.consume("burier", "b", kgo.ConsumeTopics("dead"))
 		config := console.Config{Client: s.optionsFor("page"), Events: s.ring}
 		config.Wait = await.Handler(await.Config{Reach: config.Client, Events: s.ring})
-		explain.Attach(&config)
+		console.AttachExplanations(&config)
 		get := func(h http.Handler, target string) string {
 			w := httptest.NewRecorder()
 			h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil))

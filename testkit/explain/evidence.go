@@ -114,3 +114,20 @@ func (k *Evidence) fetchHeld(ctx context.Context, admin *kadm.Client) error {
 	}
 	return nil
 }
+
+// Transaction returns the history of q.TransactionalID on any broker. q.Events must return only the events of that id, and nil
+// if no broker has sent any. expiration is the brokers' transactional.id.expiration.ms, or 0 if it is not known.
+func Transaction(ctx context.Context, client *kgo.Client, q Query, expiration time.Duration) (*History, error) {
+	known, err := Gather(ctx, client, q.TransactionalID)
+	if err != nil {
+		return nil, err
+	}
+	events, missing, err := q.Events(ctx)
+	if err != nil {
+		return nil, err
+	}
+	known.Events, known.Told = events, events != nil
+	known.Unknown = append(known.Unknown, missing...)
+	known.Expires = expiration
+	return new(Tell(known)), nil
+}

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 )
 
 const (
@@ -54,7 +54,7 @@ func Handler(options []kgo.Opt, events *event.Ring) http.Handler {
 
 func newClient(options []kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{
-		kgo.ClientID(console.ClientID), kgo.DialTimeout(time.Second), kgo.RetryTimeout(answerTime), kgo.DisableClientMetrics(),
+		kgo.ClientID(snapshot.ClientID), kgo.DialTimeout(time.Second), kgo.RetryTimeout(answerTime), kgo.DisableClientMetrics(),
 	}, options...)...)
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 )
 
 // The limits of a book. Beyond the first two, the oldest records no longer count as checked.
@@ -32,7 +32,7 @@ type book struct {
 
 type findings struct {
 	runs    []run
-	lost    []console.Loss
+	lost    []snapshot.Loss
 	dropped int64 // the records that were sent with acks=0, and not stored
 	unsure  bool  // other records may have been sent in vain
 }
@@ -48,7 +48,7 @@ type status struct{ checked, acknowledged, unanswered bool }
 
 // A doubled is a batch that has copies, or whose producer id and sequence numbers another batch has used.
 type doubled struct {
-	console.Doubled
+	snapshot.Doubled
 	epoch    int32
 	mistaken int
 }
@@ -68,7 +68,7 @@ func (b *book) cut(e *event.Event, end int64) {
 	for i, r := range b.closed.runs {
 		if r.last >= end && r.acknowledged {
 			first := max(r.first, end)
-			b.closed.lost = append(b.closed.lost, console.Loss{
+			b.closed.lost = append(b.closed.lost, snapshot.Loss{
 				Offset: first, LastOffset: r.last, LeaderEpoch: r.epoch, Replicated: first < b.replicated, Event: e.N,
 			})
 		}
@@ -103,7 +103,7 @@ func (b *book) limit() {
 	b.closed.lost = slices.Delete(b.closed.lost, 0, extra)
 }
 
-func recordsOfLosses(all []console.Loss) (records int64) {
+func recordsOfLosses(all []snapshot.Loss) (records int64) {
 	for _, l := range all {
 		records += l.LastOffset + 1 - l.Offset
 	}
@@ -113,15 +113,15 @@ func recordsOfLosses(all []console.Loss) (records int64) {
 // A report compares the book of a partition with what its log has now.
 type report struct {
 	*book
-	log  *console.Partition
+	log  *snapshot.Partition
 	runs []run
 
-	copies []console.Repeat // of any partition, whose originals are in this one
-	saved  []console.Repeat // those of them that were acknowledged
+	copies []snapshot.Repeat // of any partition, whose originals are in this one
+	saved  []snapshot.Repeat // those of them that were acknowledged
 }
 
 // reportTopic sets the findings in the partitions of a topic, and in their batches.
-func reportTopic(t *console.Topic, bookOf func(partition int32) *book) {
+func reportTopic(t *snapshot.Topic, bookOf func(partition int32) *book) {
 	reports := map[int32]*report{}
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
@@ -157,8 +157,8 @@ func isUnanswered(s status) bool     { return s.unanswered }
 func (r *report) countRuns() {
 	p, c := r.log, &r.log.Counts
 	p.Doubled, c.Duplicates = nil, 0
-	p.Lost = slices.DeleteFunc(slices.Concat(r.closed.lost, r.open.lost), func(l console.Loss) bool {
-		return slices.ContainsFunc(p.Batches, func(b console.Batch) bool { return b.Base == l.Offset && b.LeaderEpoch == l.LeaderEpoch })
+	p.Lost = slices.DeleteFunc(slices.Concat(r.closed.lost, r.open.lost), func(l snapshot.Loss) bool {
+		return slices.ContainsFunc(p.Batches, func(b snapshot.Batch) bool { return b.Base == l.Offset && b.LeaderEpoch == l.LeaderEpoch })
 	})
 	c.Lost = r.unlisted + recordsOfLosses(p.Lost)
 	p.Lost = p.Lost[max(len(p.Lost)-maxInState, 0):]
@@ -179,7 +179,7 @@ func (r *report) countCopies(reports map[int32]*report) {
 	var orphans []int64 // the sizes of the copies without an original
 	for _, base := range slices.Sorted(maps.Keys(r.doubled)) {
 		d := r.doubled[base]
-		now := console.Doubled{Base: d.Base, Last: d.Last}
+		now := snapshot.Doubled{Base: d.Base, Last: d.Last}
 		for _, one := range d.Copies {
 			of, before := reports[one.OfPartition], p.Kept(one.Offset, one.Offset+one.Count-1)
 			if of != nil {
@@ -197,7 +197,7 @@ func (r *report) countCopies(reports map[int32]*report) {
 			p.Doubled = append(p.Doubled, now)
 		}
 		c.Lost += int64(d.mistaken) * (d.Last + 1 - d.Base)
-		if i := slices.IndexFunc(p.Batches, func(b console.Batch) bool { return b.Base == base && b.LeaderEpoch == d.epoch }); i >= 0 {
+		if i := slices.IndexFunc(p.Batches, func(b snapshot.Batch) bool { return b.Base == base && b.LeaderEpoch == d.epoch }); i >= 0 {
 			p.Batches[i].Copies, p.Batches[i].Mistaken = now.Copies, d.mistaken
 		}
 	}
@@ -208,7 +208,7 @@ func (r *report) countCopies(reports map[int32]*report) {
 }
 
 // countCopy counts one range of copies. of is the report of their originals, or nil if the State omits that partition.
-func (r *report) countCopy(one console.Repeat, of *report) {
+func (r *report) countCopy(one snapshot.Repeat, of *report) {
 	c, last := &r.log.Counts, one.Offset+one.Count-1
 	acknowledged := r.records(one.Offset, last, isAcknowledged)
 	c.Duplicates += one.Count
@@ -223,7 +223,7 @@ func (r *report) countCopy(one console.Repeat, of *report) {
 }
 
 // stillStored returns the part of c for which the log p has the copies, and the log of has the originals.
-func stillStored(c console.Repeat, p, of *console.Partition) console.Repeat {
+func stillStored(c snapshot.Repeat, p, of *snapshot.Partition) snapshot.Repeat {
 	deleted := max(p.LogStartOffset-c.Offset, of.LogStartOffset-c.OfOffset, 0)
 	c.Offset, c.OfOffset, c.Count = c.Offset+deleted, c.OfOffset+deleted, c.Count-deleted
 	c.Count = min(p.Kept(c.Offset, c.Offset+c.Count-1), of.Kept(c.OfOffset, c.OfOffset+c.Count-1))
@@ -249,7 +249,7 @@ func (r *report) countOriginals() {
 }
 
 // eachOriginal calls do for each range of offsets whose records have the same positive number of copies.
-func eachOriginal(copies []console.Repeat, do func(first, last int64, copies int)) {
+func eachOriginal(copies []snapshot.Repeat, do func(first, last int64, copies int)) {
 	type edge struct {
 		offset int64
 		change int

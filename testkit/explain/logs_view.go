@@ -13,15 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/internal/history"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 )
 
 // markTime limits how long reading records delays a state of the page. The next state continues where it has stopped.
 const markTime = 500 * time.Millisecond
 
 // MarkCopies returns the function for console.Config.Copies, or nil if events is nil. It is not safe for concurrent use.
-func MarkCopies(events *event.Ring) func(context.Context, *kgo.Client, *console.State) {
+func MarkCopies(events *event.Ring) func(context.Context, *kgo.Client, *snapshot.State) {
 	if events == nil {
 		return nil
 	}
@@ -40,9 +40,9 @@ type logsView struct {
 	cleared int64                    // when the newest clear began, in nanoseconds since 1970
 }
 
-type shownLogs map[history.PartitionID]*console.Partition
+type shownLogs map[history.PartitionID]*snapshot.Partition
 
-func (v *logsView) mark(ctx context.Context, client *kgo.Client, s *console.State) {
+func (v *logsView) mark(ctx context.Context, client *kgo.Client, s *snapshot.State) {
 	logs, internal := shownLogs{}, map[string]bool{}
 	for _, t := range s.Topics {
 		internal[t.Name] = t.Internal
@@ -99,7 +99,7 @@ func (v *logsView) note(e *event.Event) {
 }
 
 // audit audits the window, enters the results in the books, and removes the events that are no longer needed.
-func (v *logsView) audit(ctx context.Context, client *kgo.Client, s *console.State, logs shownLogs) {
+func (v *logsView) audit(ctx context.Context, client *kgo.Client, s *snapshot.State, logs shownLogs) {
 	ctx, cancel := context.WithTimeout(ctx, markTime)
 	defer cancel()
 	kept, awaited := map[uint64][]fingerprint{}, map[*write]bool{} // awaited has the suspects that cannot be read yet
@@ -136,7 +136,7 @@ func (v *logsView) audit(ctx context.Context, client *kgo.Client, s *console.Sta
 }
 
 // load sets the records of writes to p, from the last audit or else from the leader.
-func (v *logsView) load(ctx context.Context, client *kgo.Client, s *console.State, p *console.Partition, writes []*write) error {
+func (v *logsView) load(ctx context.Context, client *kgo.Client, s *snapshot.State, p *snapshot.Partition, writes []*write) error {
 	var unread []*write
 	for _, w := range writes {
 		w.records = v.records[w.N]
@@ -147,7 +147,7 @@ func (v *logsView) load(ctx context.Context, client *kgo.Client, s *console.Stat
 	if len(unread) == 0 {
 		return nil
 	}
-	if !slices.ContainsFunc(s.Nodes, func(n console.Node) bool { return n.ID == p.Leader && n.State == "up" }) {
+	if !slices.ContainsFunc(s.Nodes, func(n snapshot.Node) bool { return n.ID == p.Leader && n.State == "up" }) {
 		return kerr.LeaderNotAvailable
 	}
 	// The client's cached metadata can be of a deleted topic with this name.
@@ -193,7 +193,7 @@ func (v *logsView) enterWrites(a *Audit, staying *selection, isOpen func(*write)
 					unanswered: isTwoWay && !w.Acknowledged && slices.Contains(withoutResponse, w.Outcome().Failure),
 				}})
 			case isTwoWay && isLost(w.Batch) && w.At >= v.cleared:
-				f.lost = append(f.lost, console.Loss{
+				f.lost = append(f.lost, snapshot.Loss{
 					Offset: w.Offset, LastOffset: w.LastOffset, LeaderEpoch: w.LeaderEpoch, Replicated: w.Replicated, Event: max(w.N, w.TruncatedBy.N),
 				})
 			}
@@ -203,10 +203,10 @@ func (v *logsView) enterWrites(a *Audit, staying *selection, isOpen func(*write)
 
 // enterCopies enters the batches that have copies, or were mistaken for others. They stay when their originals leave the window.
 func (v *logsView) enterCopies(a *Audit) {
-	copies, mistaken := map[*history.Event][]console.Repeat{}, map[*history.Event]int{}
+	copies, mistaken := map[*history.Event][]snapshot.Repeat{}, map[*history.Event]int{}
 	for _, c := range a.Copies {
 		if c.proven() {
-			repeat := console.Repeat{Offset: c.Second, Count: c.Count, OfPartition: c.FirstPartition, OfOffset: c.First}
+			repeat := snapshot.Repeat{Offset: c.Second, Count: c.Count, OfPartition: c.FirstPartition, OfOffset: c.First}
 			copies[c.later] = append(copies[c.later], repeat)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 )
 
 // TestWhyLeavesOutThePage checks that the event filter of oncelog why honors --client, and matches the console page's
@@ -15,10 +15,10 @@ func TestWhyLeavesOutThePage(t *testing.T) {
 		want           bool
 	}{
 		{"", "shop", true},
-		{"", console.ClientID, false},
+		{"", snapshot.ClientID, false},
 		{"shop", "shop", true},
 		{"shop", "bank", false},
-		{console.ClientID, console.ClientID, true},
+		{snapshot.ClientID, snapshot.ClientID, true},
 	} {
 		q := Query{Client: c.asked}
 		if got := q.selects(&event.Event{Client: c.refused}); got != c.want {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/internal/history"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 )
 
 // A groupReading describes a group's progress relative to a record.
@@ -28,8 +28,8 @@ type groupReading struct {
 
 // A position is a group's offset in the record's partition.
 type position struct {
-	console.Offset
-	group *console.GroupOverview
+	snapshot.Offset
+	group *snapshot.GroupOverview
 	end   int64 // of the log when the offset was fetched; -1 if it is not known
 }
 
@@ -41,7 +41,7 @@ func (h *historian) groups() []groupReading {
 	all := []groupReading{}
 	for i := range h.overview.Groups {
 		g := &h.overview.Groups[i]
-		p := position{console.Offset{Committed: -1, Lag: -1}, g, -1}
+		p := position{snapshot.Offset{Committed: -1, Lag: -1}, g, -1}
 		for _, o := range g.Offsets {
 			if o.Partition == h.partition {
 				p.Offset, p.end = o.Offset, o.End
@@ -155,7 +155,7 @@ func (h *historian) notPast(n *recordNarrator, p position, commits []*history.Co
 // state, such as "acknowledged", or else "skipped", "past", "before", "none" or "unknown". The leader's current state
 // takes precedence over the events.
 func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state string) {
-	held := slices.IndexFunc(p.Records, func(r console.Delivered) bool { return r.First <= h.offset && h.offset <= r.Last })
+	held := slices.IndexFunc(p.Records, func(r snapshot.Delivered) bool { return r.First <= h.offset && h.offset <= r.Last })
 	last := ""
 	if len(s.moves) > 0 {
 		last = s.moves[len(s.moves)-1].State

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/internal/history"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 )
 
 const (
@@ -49,9 +49,9 @@ type recordOutcome struct {
 
 // RecordHistories returns the function for console.Config.History, which builds the RecordHistory of one record, or
 // returns nil if there is no such record. options configure the connection to the cluster; events may be nil.
-func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context, *console.TopicOverview, int32, int64, bool) (any, error) {
+func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context, *snapshot.TopicOverview, int32, int64, bool) (any, error) {
 	working := make(chan struct{}, maxHistories)
-	return func(ctx context.Context, topic *console.TopicOverview, partition int32, offset int64, copies bool) (any, error) {
+	return func(ctx context.Context, topic *snapshot.TopicOverview, partition int32, offset int64, copies bool) (any, error) {
 		select {
 		case working <- struct{}{}:
 			defer func() { <-working }()
@@ -92,7 +92,7 @@ func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context
 type historian struct {
 	recordNarrator
 	client   *kgo.Client
-	overview *console.TopicOverview
+	overview *snapshot.TopicOverview
 	offset   int64
 }
 

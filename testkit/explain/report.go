@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/protocol/event"
-	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/internal/account"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
 	"github.com/oncelog/oncelog/testkit/internal/history"
+	"github.com/oncelog/oncelog/testkit/internal/snapshot"
 )
 
 // A Query selects the problems to explain. Fields that are not set select all.
@@ -32,7 +32,7 @@ func (q Query) selects(e *event.Event) bool { return q.matches(e) && !q.omits(e)
 
 // matches reports whether e has the names and the time of q. The page's own requests count only if q names their client id.
 func (q Query) matches(e *event.Event) bool {
-	if e.Client == console.ClientID && q.Client == "" {
+	if e.Client == snapshot.ClientID && q.Client == "" {
 		return false
 	}
 	if time.Unix(0, e.At).Before(q.Since) {

@@ -81,3 +81,7 @@ func rejectionWarning(e *event.Event) (cause, do string) {
 	}
 	return cmp.Or(v.text, string(v.cause)), v.do
 }
+
+// Warnings returns a function that takes a broker's events in order. It returns a cause and advice if e shows that a member or a
+// transaction has timed out, or that a client cannot recover by itself, and otherwise empty strings. It is not safe for concurrent use.
+func Warnings() func(e *event.Event) (cause, do string) { return new(Warner).Warning }

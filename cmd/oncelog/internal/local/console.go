@@ -21,7 +21,6 @@ import (
 	"github.com/oncelog/oncelog/internal/ownclient"
 	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
-	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
@@ -37,9 +36,9 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Brokers = c.consoleNodes
 	config.Wait = c.waitHandler()
-	explain.Attach(&config)
+	console.AttachExplanations(&config)
 	if c.IsStrict() {
-		explain.AttachStrict(&config)
+		console.AttachStrict(&config)
 	}
 	config.Problems = c.withAllEvents(config.Problems)
 	config.Fixture = changes.FixtureHandler(config.Client)

@@ -185,7 +185,7 @@ func (s *schemas) ofNonNil(t reflect.Type) object {
 		if t == reflect.TypeFor[time.Time]() {
 			return object{"type": "string", "format": "date-time"}
 		}
-		name := filepath.Base(t.PkgPath()) + "." + t.Name()
+		name := schemaName(t)
 		if s.all[name] == nil {
 			s.all[name] = object{} // the type may refer to itself
 			properties := object{}
@@ -200,6 +200,19 @@ func (s *schemas) ofNonNil(t reflect.Type) object {
 		return object{}
 	}
 	return object{"type": "integer"}
+}
+
+// schemaName returns the name of a struct's schema. Generated clients use these names, so the types of package snapshot have
+// those of the console, which serves them.
+func schemaName(t reflect.Type) string {
+	folder, name := filepath.Base(t.PkgPath()), t.Name()
+	if folder != "snapshot" {
+		return folder + "." + name
+	}
+	if slices.Contains([]string{"GroupPartition", "LogOverview", "Setting"}, name) {
+		name = strings.ToLower(name[:1]) + name[1:]
+	}
+	return "console." + name
 }
 
 func (s *schemas) fields(t reflect.Type, into object) {

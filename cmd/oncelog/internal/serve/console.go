@@ -19,7 +19,6 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
-	"github.com/oncelog/oncelog/testkit/explain"
 )
 
 // consoleFlags holds the flags of the console command.
@@ -89,7 +88,7 @@ func runConsole(ctx context.Context, a *cli.App, f *consoleFlags) (err error) {
 	config := console.Config{
 		Client: options, Command: commandName(os.Args[0]), Wait: await.Handler(await.Config{Reach: options}), Token: token,
 	}
-	explain.Attach(&config)
+	console.AttachExplanations(&config)
 	config.Fixture = changes.FixtureHandler(options)
 	if schemas != nil {
 		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)

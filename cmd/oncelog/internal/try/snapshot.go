@@ -68,7 +68,7 @@ func usualCounts(l *plan.Learned, wrong []judge.Wrong) map[string]map[string]int
 func collect(s *verdict.Snapshot, ctx context.Context, c *cluster) (err error) {
 	client := append(asBroker(c.login), kgo.SeedBrokers(c.seeds...))
 	explained := console.Config{Client: client, Events: c.events}
-	explain.Attach(&explained)
+	console.AttachExplanations(&explained)
 	server := console.New(console.Config{Client: client, Software: "oncelog", Events: c.events, Copies: explained.Copies})
 	defer server.Close()
 	if s.State, err = fullState(ctx, server); err != nil {

@@ -1,4 +1,4 @@
-package console
+package snapshot
 
 // A State is a snapshot of a cluster. Lists are sorted by the names or IDs of their elements. Unknown numbers are -1.
 type State struct {
@@ -43,7 +43,7 @@ type Topic struct {
 	Partitions []Partition `json:"partitions"`
 	Omitted    int         `json:"omitted,omitempty"` // the number of partitions that the limit of a State leaves out
 
-	id [16]byte
+	RawID [16]byte `json:"-"` // ID as in Kafka's protocol
 }
 
 // A Partition is the state of a partition according to its leader, with the newest batches of its log.
@@ -65,7 +65,19 @@ type Partition struct {
 	Doubled          []Doubled  `json:"doubled,omitempty"` // the newest batches of the whole log that have copies
 	Lost             []Loss     `json:"lost,omitempty"`    // the newest losses
 
-	compacted *ledger // nil unless compaction has removed records
+	// StoredBetween counts the records from the offset from on, and before to. It is nil unless compaction has removed records.
+	StoredBetween func(from, to int64) (records int64, exact bool) `json:"-"`
+}
+
+// Kept returns how many of the records that were written from the offset first to last are among the stored ones of p.Counts.
+// It is valid only during a call of console.Config.Copies.
+func (p *Partition) Kept(first, last int64) int64 {
+	from, to := max(first, p.LogStartOffset), min(last+1, p.Counts.End)
+	if p.StoredBetween == nil {
+		return max(to-from, 0)
+	}
+	records, _ := p.StoredBetween(from, to)
+	return records
 }
 
 // Counts are the numbers of records in the whole log of a partition. If its leader does not respond, they are as last read.
@@ -167,6 +179,14 @@ type Replica struct {
 	LogEndOffset int64  `json:"leo"`
 }
 
+// A Reader is a consumer's connection that reads a partition from one broker. Readers are tracked only in clusters with racks.
+type Reader struct {
+	Client     string `json:"client"`
+	Rack       string `json:"rack"` // the consumer's; empty if it has none
+	Node       int32  `json:"node"`
+	Connection int64  `json:"connection"`
+}
+
 // A Transaction is the state of one transactional ID at its coordinator.
 type Transaction struct {
 	ID            string         `json:"id"`
@@ -194,9 +214,31 @@ type Group struct {
 	Members    []Member `json:"members"`
 	Offsets    []Offset `json:"offsets"`
 
-	described bool  // the broker has returned the members
-	fetched   bool  // the broker has responded to the request for offsets
-	code      int16 // the first error in that response
+	Described bool  `json:"-"` // the broker has returned the members
+	Fetched   bool  `json:"-"` // the broker has responded to the request for offsets
+	ErrorCode int16 `json:"-"` // the first error in that response
+}
+
+// A Member is a member of a group, with its partitions.
+type Member struct {
+	ID         string         `json:"id"`
+	ClientID   string         `json:"client"`
+	Protocol   string         `json:"protocol"` // "classic" or "consumer", groups of the new protocol can have both; or "share"
+	Epoch      int32          `json:"epoch"`    // -1 in classic groups
+	Assignment []TopicAndPart `json:"assignment"`
+
+	// The remaining fields are set only for groups of the new protocol (KIP-848).
+	Target   []TopicAndPart `json:"target,omitempty"`    // its assignment once the group is stable
+	GivesUp  []TopicAndPart `json:"gives_up,omitempty"`  // partitions that it still has to revoke
+	WaitsFor []Wait         `json:"waits_for,omitempty"` // partitions that it gets once others have revoked them
+
+	Subscription []string `json:"-"` // the names of its topics
+}
+
+// A Wait names a partition that another member still has.
+type Wait struct {
+	TopicAndPart
+	Member string `json:"member"` // its id
 }
 
 // An Offset is a group's committed offset and lag in a partition.
