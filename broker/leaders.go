@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
+	"github.com/oncelog/oncelog/replication/transport"
 )
 
 // A placedPartition identifies a partition in the cluster metadata by its topic and index.
@@ -230,6 +231,19 @@ func (b *Broker) handOver(ctx context.Context) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, handoverTime)
-	defer cancel()
+	var watching server.Tasks
+	watching.Start(func() { // if all brokers stop together, a transfer would wait in vain for its target's election
+		defer cancel()
+		for sleep.For(ctx, lingerPoll) && anyPeerStays(b.node) {
+		}
+	})
 	b.node.Handover(ctx)
+	cancel()
+	watching.Wait()
+}
+
+// anyPeerStays reports whether n is in contact with another node that is not stopping.
+func anyPeerStays(n *replication.Node) bool {
+	stays := func(p *transport.Peer) bool { return n.Hears(p.Node()) && !n.IsStopping(p.Node()) }
+	return n.Mesh() != nil && slices.ContainsFunc(n.Mesh().Peers(), stays)
 }

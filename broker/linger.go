@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/membership"
 	"github.com/oncelog/oncelog/internal/sleep"
 )
 
@@ -25,9 +24,6 @@ const lingerPoll = 5 * time.Millisecond
 // NOT_LEADER_OR_FOLLOWER instead of a refused connection. It returns earlier once no client is
 // connected, the other brokers have no majority, or ctx is done.
 func (b *Broker) linger(ctx context.Context) {
-	if membership.AllStopping(ctx) {
-		return
-	}
 	end := time.Now().Add(lingerTime)
 	for b.server.Connections() > 0 && b.othersHaveMajority() && sleep.For(ctx, lingerPoll) {
 		if !time.Now().Before(end) {

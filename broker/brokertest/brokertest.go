@@ -220,14 +220,11 @@ func (s *Server) Dial(ctx context.Context, network, address string) (net.Conn, e
 }
 
 // Stop closes the broker before the test ends, for example to restart it on the same FS. It may be called more than once.
-func (s *Server) Stop() error { return s.stop(context.Background()) }
-
-// stop implements Stop. The context of Close gets the values of ctx.
-func (s *Server) stop(ctx context.Context) error {
+func (s *Server) Stop() error {
 	if !s.inCluster {
 		s.faults.failures.explainFailed()
 	}
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
 	if s.inCluster {
 		return s.Close(ctx)

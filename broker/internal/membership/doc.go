@@ -5,7 +5,6 @@
 //	owner_file.go            reads and writes oncelog.json
 //	first_broker.go          decides whether an empty broker founds a cluster or joins one
 //	join.go                  sends and accepts requests to join
-//	stop.go                  marks the stop of a whole cluster
 //	addresses.go             tracks the addresses of the other brokers; contact.go reports which of them are alive
 //	founding.go              identifies a cluster's history; founding_guard.go rejects brokers with another
 //	listener.go              secures the connections between brokers
