@@ -11,7 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/kafkaerr"
 	"github.com/oncelog/oncelog/broker/internal/server"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -29,7 +29,7 @@ func isSoftwareName(s string) bool {
 //   - The response lists the supported API keys with their versions, and the supported and finalized features. For an
 //     unknown request version, the API table responds instead of this handler, in v0 with UNSUPPORTED_VERSION.
 //   - A client that expects another cluster or node gets REBOOTSTRAP_REQUIRED.
-//   - oncelog's commands can request the addresses of the broker's web pages with a tagged field (package pages).
+//   - oncelog's commands can request the addresses of the broker's web pages with a tagged field (package pagelookup).
 //
 // Versions: v3 client software (KIP-511) and features (KIP-584); v4 features whose lowest level is 0 (KAFKA-17011); v5 cluster and node id (KIP-1242).
 func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) error {
@@ -66,8 +66,8 @@ func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, 
 		f := protocol.Append(&resp.FinalizedFeatures)
 		f.Name, f.MinVersionLevel, f.MaxVersionLevel = name, finalized[name], finalized[name]
 	}
-	if b.cfg.Pages != nil && pages.Requested(req) {
-		return pages.OfBroker.Write(resp, b.cfg.Pages.Get())
+	if b.cfg.Pages != nil && pagelookup.Requested(req) {
+		return pagelookup.OfBroker.Write(resp, b.cfg.Pages.Get())
 	}
 	return nil
 }

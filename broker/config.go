@@ -9,7 +9,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/internal/freeport"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -66,7 +66,7 @@ type Config struct {
 
 	// Pages is set by the oncelog program, whose commands ask the broker for the address of its page. If nil, they try the
 	// default port.
-	Pages *pages.List
+	Pages *pagelookup.List
 }
 
 // WithDefaults returns a copy of c with defaults for FS, Logger, Listen and Dial where they are nil.

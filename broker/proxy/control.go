@@ -11,7 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/httpaccess"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -45,9 +45,9 @@ func ServeBehind(p *Proxy, address string, guard func(next http.Handler) http.Ha
 		return nil, err
 	}
 	c := &Control{listener: l, served: make(chan struct{})}
-	page := pages.At(pages.NewID(), l.Addr())
+	page := pagelookup.At(pagelookup.NewID(), l.Addr())
 	p.control.Set(page)
-	guarded := pages.Identify(page.ID, guard(p.Handler()))
+	guarded := pagelookup.Identify(page.ID, guard(p.Handler()))
 	c.server = &http.Server{ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 64 << 10, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.requests.Add(1)
 		defer c.requests.Done()

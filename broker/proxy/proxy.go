@@ -22,7 +22,7 @@ import (
 	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/memory"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -98,7 +98,7 @@ type Proxy struct {
 	lastConn atomic.Int64
 	clients  atomic.Int64 // connections so far, also to a broker that was down; see session.identify
 	watchers atomic.Pointer[[]*Watcher]
-	control  pages.List // set by Serve
+	control  pagelookup.List // set by Serve
 	stalls   stalls
 
 	mu     sync.Mutex // guards the fields below

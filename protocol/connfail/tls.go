@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/internal/oserr"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -114,7 +114,7 @@ func (c *RawConn) missingTLS(security string) *Error {
 	}
 	isKafka := bytes.HasPrefix(c.head, []byte{0}) // a first request is far smaller than 16 MiB
 	// A command that looks for the broker's page tries plain text, and then TLS.
-	if !isKafka || failure.Request != nil && failure.Request.ClientName() == pages.ClientID {
+	if !isKafka || failure.Request != nil && failure.Request.ClientName() == pagelookup.ClientID {
 		failure.Kind = ""
 	}
 	return failure

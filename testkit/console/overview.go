@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -152,11 +152,11 @@ func (s *Server) showsOncelog(ctx context.Context) (bool, error) {
 	if s.cfg.Inside != nil {
 		return true, nil
 	}
-	response, err := s.askAnyNode(ctx, pages.Request())
+	response, err := s.askAnyNode(ctx, pagelookup.Request())
 	if err != nil {
 		return false, err
 	}
-	_, listed, err := pages.OfBroker.Read(response.(*kmsg.ApiVersionsResponse))
+	_, listed, err := pagelookup.OfBroker.Read(response.(*kmsg.ApiVersionsResponse))
 	return listed, err
 }
 

@@ -28,7 +28,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/serve"
 	"github.com/oncelog/oncelog/internal/freeport"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/testkit/console"
 )
@@ -127,7 +127,7 @@ func withPortAbove(t *testing.T, open func() string) (address string, above net.
 
 // embed opens a broker in this process and returns its address. The broker reports the console pages in list; if list
 // is nil, it cannot report any, like Kafka.
-func embed(t *testing.T, list *pages.List) string {
+func embed(t *testing.T, list *pagelookup.List) string {
 	t.Helper()
 	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Pages: list, Properties: map[string]string{
 		"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": "/data", "cluster.id": "same", serve.RebalanceDelaySetting: "0",
@@ -213,35 +213,35 @@ func runPageCommand(t *testing.T, name, args, address string) (code int, printed
 func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 	t.Parallel()
 	other := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--set", "cluster.id=same", "--topic", "kept")
-	dev := func(args ...string) func(*testing.T, *pages.List) string {
-		return func(t *testing.T, _ *pages.List) string {
+	dev := func(args ...string) func(*testing.T, *pagelookup.List) string {
+		return func(t *testing.T, _ *pagelookup.List) string {
 			p := start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--set", "cluster.id=same"}, args...)...)
 			return strings.Split(p.Bootstrap, ",")[0]
 		}
 	}
 	cases := map[string]struct {
-		open          func(*testing.T, *pages.List) string
+		open          func(*testing.T, *pagelookup.List) string
 		found, probed bool // whether the commands find the broker's page, and whether they probe the bystander
 		long          bool
 	}{
 		"page elsewhere":  {open: dev("--faults"), found: true},
-		"another product": {open: func(t *testing.T, _ *pages.List) string { return embed(t, nil) }, long: true},
-		"mapped ports":    {open: func(t *testing.T, list *pages.List) string { return embed(t, list) }, probed: true, long: true},
+		"another product": {open: func(t *testing.T, _ *pagelookup.List) string { return embed(t, nil) }, long: true},
+		"mapped ports":    {open: func(t *testing.T, list *pagelookup.List) string { return embed(t, list) }, probed: true, long: true},
 		"no page":         {open: dev("--headless"), long: true},
 		"three brokers":   {open: dev("--faults", "--brokers", "3"), found: true, long: true},
 		"processes":       {open: dev("--faults", "--brokers", "3", "--processes"), found: true, long: true},
-		"behind a proxy": {found: true, long: true, open: func(t *testing.T, _ *pages.List) string {
+		"behind a proxy": {found: true, long: true, open: func(t *testing.T, _ *pagelookup.List) string {
 			return start(t, "proxy", "--upstream", dev("--faults")(t, nil), "--listen", "localhost:0").Bootstrap
 		}},
 	}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		t.Run(name, func(t *testing.T) {
-			test, list := cases[name], new(pages.List)
+			test, list := cases[name], new(pagelookup.List)
 			if test.long {
 				long(t)
 			}
 			address, above := withPortAbove(t, func() string { return test.open(t, list) })
-			list.Set(pages.At(pages.NewID(), above.Addr())) // outside its container, another broker has this port
+			list.Set(pagelookup.At(pagelookup.NewID(), above.Addr())) // outside its container, another broker has this port
 			bystander := serveBystander(t, above, other)
 			prepareForPageCommands(t, address)
 			for _, c := range pageCommands {
@@ -286,7 +286,7 @@ func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
 	}
 	bystander, dir := serveBystander(t, l, other), t.TempDir()
 	file, err := json.Marshal(local.Control{
-		ClusterID: other.ClusterID, Control: "http://" + bystander.address + "/api/cluster", PageID: pages.NewID(), Token: "secret",
+		ClusterID: other.ClusterID, Control: "http://" + bystander.address + "/api/cluster", PageID: pagelookup.NewID(), Token: "secret",
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -308,7 +308,7 @@ func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
 // reports one that is unreachable from outside.
 func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 	t.Parallel()
-	list := new(pages.List)
+	list := new(pagelookup.List)
 	address, above := withPortAbove(t, func() string { return embed(t, list) })
 	reset := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	page := console.New(console.Config{Client: []kgo.Opt{kgo.SeedBrokers(address)}, Reset: reset})
@@ -317,8 +317,8 @@ func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	list.Set(pages.At("inside", net.TCPAddrFromAddrPort(netip.MustParseAddrPort(unused))))
-	server := &httptest.Server{Listener: above, Config: &http.Server{Handler: pages.Identify("inside", page)}}
+	list.Set(pagelookup.At("inside", net.TCPAddrFromAddrPort(netip.MustParseAddrPort(unused))))
+	server := &httptest.Server{Listener: above, Config: &http.Server{Handler: pagelookup.Identify("inside", page)}}
 	server.Start()
 	defer server.Close()
 	if code, _, errOut := execute(t, "", "reset", "-b", address); code != cli.ExitOK {

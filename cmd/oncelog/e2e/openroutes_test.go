@@ -12,11 +12,11 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 )
 
 // openPaths are all that a broker with logins or permissions serves without a token.
-var openPaths = []string{"/healthz", "/readyz", pages.Path}
+var openPaths = []string{"/healthz", "/readyz", pagelookup.Path}
 
 // allRoutes returns "METHOD /path" for each operation of the API's description, and for the routes beside the API.
 func allRoutes(t *testing.T) (routes []string) {

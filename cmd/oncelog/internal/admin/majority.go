@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/testkit/explain"
 )
 
@@ -24,14 +24,14 @@ const twoReplicasNote = `  Unlike in Kafka, a partition with two replicas stops 
 
 // isOncelog reports whether broker responds as the oncelog program does, with the list of its pages.
 func isOncelog(ctx context.Context, broker kmsg.Requestor) (bool, error) {
-	response, err := pages.Request().RequestWith(ctx, broker)
+	response, err := pagelookup.Request().RequestWith(ctx, broker)
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}
 	if err != nil {
 		return false, fmt.Errorf("find out whether the broker is oncelog: %w", err)
 	}
-	_, listed, err := pages.OfBroker.Read(response)
+	_, listed, err := pagelookup.OfBroker.Read(response)
 	return listed && err == nil, nil
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -52,7 +52,7 @@ func (c anonymousClient) exchange(ctx context.Context, request kmsg.Request, sec
 		host, _, _ := net.SplitHostPort(string(c))
 		conn = tls.Client(raw, &tls.Config{ServerName: host, InsecureSkipVerify: true})
 	}
-	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(pages.ClientID)).AppendRequest(nil, request, 1)); err != nil {
+	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(pagelookup.ClientID)).AppendRequest(nil, request, 1)); err != nil {
 		return nil, err
 	}
 	frame, err := protocol.ReadFrame(bufio.NewReader(conn), maxAnonymousResponse, nil, nil)

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 )
 
 // This file finds the console page of a broker. An address that the user has not named is sent a token or a modifying
@@ -30,29 +30,29 @@ const FindTime = 10 * time.Second
 
 // brokerPages holds the console pages that a broker has reported.
 type brokerPages struct {
-	address string       // where the command reached the broker
-	pages   []pages.Page // a page for the whole cluster comes first
-	control []pages.Page // control ports of a proxy in front of the broker
+	address string            // where the command reached the broker
+	pages   []pagelookup.Page // a page for the whole cluster comes first
+	control []pagelookup.Page // control ports of a proxy in front of the broker
 }
 
 // requestPages asks the broker at address for its console pages and proxy control ports.
 // A broker of another product reports none.
 func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*brokerPages, error) {
-	response, err := pages.Request().RequestWith(ctx, broker)
+	response, err := pagelookup.Request().RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
 	b := &brokerPages{address: address}
-	if b.control, _, err = pages.OfProxy.Read(response); err != nil {
+	if b.control, _, err = pagelookup.OfProxy.Read(response); err != nil {
 		return nil, err
 	}
-	b.pages, _, err = pages.OfBroker.Read(response)
+	b.pages, _, err = pagelookup.OfBroker.Read(response)
 	return b, err
 }
 
 // candidates returns the addresses at which a console page may be reachable. The last is the default distance above the
 // broker's port: it serves containers whose ports are mapped with the same shift.
-func (b *brokerPages) candidates(page pages.Page) (all []string) {
+func (b *brokerPages) candidates(page pagelookup.Page) (all []string) {
 	host, port, err := net.SplitHostPort(b.address)
 	if err != nil {
 		return nil
@@ -71,7 +71,7 @@ func (b *brokerPages) candidates(page pages.Page) (all []string) {
 
 // locate returns the first of the console page's possible addresses at which the server proves to be that page, or an
 // error that lists all failures. A guessed address gets the timeout guess, and a reported one at least as much.
-func (b *brokerPages) locate(ctx context.Context, page pages.Page, guess time.Duration) (string, error) {
+func (b *brokerPages) locate(ctx context.Context, page pagelookup.Page, guess time.Duration) (string, error) {
 	var failures []string
 	for _, address := range b.candidates(page) {
 		timeout := guess
@@ -91,8 +91,8 @@ func (b *brokerPages) locate(ctx context.Context, page pages.Page, guess time.Du
 
 // confirmID returns nil if the HTTP server at address reports id as the identity of its console page. It sends no token.
 func confirmID(ctx context.Context, address, id string) error {
-	var found pages.Identity
-	if err := getWithoutToken(ctx, address, pages.Path, &found); err != nil {
+	var found pagelookup.Identity
+	if err := getWithoutToken(ctx, address, pagelookup.Path, &found); err != nil {
 		return err
 	}
 	if found.ID == "" || found.ID != id {

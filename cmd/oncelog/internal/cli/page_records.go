@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 )
 
 const (
@@ -23,10 +23,10 @@ const (
 
 // A PageRecord is the content of pageFile: the token of a page, or the schema registry or the pages of brokers.
 type PageRecord struct {
-	Addresses []string     `json:"addresses"` // of the page or of the brokers, host:port
-	Token     string       `json:"token,omitempty"`
-	Registry  string       `json:"registry,omitempty"` // URL
-	Pages     []pages.Page `json:"pages,omitempty"`
+	Addresses []string          `json:"addresses"` // of the page or of the brokers, host:port
+	Token     string            `json:"token,omitempty"`
+	Registry  string            `json:"registry,omitempty"` // URL
+	Pages     []pagelookup.Page `json:"pages,omitempty"`
 }
 
 // RecordPage writes the addresses and token of a running server, such as the console page, to a new temporary
@@ -95,7 +95,7 @@ func registryOf(broker string) string {
 
 // pagesRecordedFor returns the console pages that are recorded in the temporary directory for the broker at the given
 // address, which this system user runs on this machine.
-func pagesRecordedFor(broker string) []pages.Page {
+func pagesRecordedFor(broker string) []pagelookup.Page {
 	return recordedAt(broker, func(p PageRecord) bool { return len(p.Pages) > 0 }).Pages
 }
 

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/internal/sleep"
 )
 
@@ -22,7 +22,7 @@ func (slowConsoles) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Hostname() == "paused" {
 		delay = time.Hour
 	}
-	if r.URL.Path == pages.Path {
+	if r.URL.Path == pagelookup.Path {
 		body = `{"page_id": "ours"}`
 	}
 	if !sleep.For(r.Context(), delay) {
@@ -42,7 +42,7 @@ func TestOnlyAGuessedAddressGetsAShortTimeout(t *testing.T) {
 			return err
 		}
 	}
-	locate := func(page pages.Page) func(context.Context) error {
+	locate := func(page pagelookup.Page) func(context.Context) error {
 		return func(ctx context.Context) error {
 			_, err := (&brokerPages{address: "slow:9092"}).locate(ctx, page, GuessTime)
 			return err
@@ -56,8 +56,8 @@ func TestOnlyAGuessedAddressGetsAShortTimeout(t *testing.T) {
 		"named":                     {read("slow:1"), 3 * time.Second, false},
 		"named and paused":          {read("paused:1"), 20 * time.Second, true},
 		"named beside a paused one": {read("paused:1", "slow:1"), 16 * time.Second, false},
-		"reported":                  {locate(pages.Page{ID: "ours", Port: 10092}), 3 * time.Second, false},
-		"guessed":                   {locate(pages.Page{}), GuessTime, true},
+		"reported":                  {locate(pagelookup.Page{ID: "ours", Port: 10092}), 3 * time.Second, false},
+		"guessed":                   {locate(pagelookup.Page{}), GuessTime, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

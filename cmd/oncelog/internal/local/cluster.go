@@ -35,7 +35,7 @@ import (
 // A Cluster is one broker, or several that form a cluster, with the services around them.
 type Cluster struct {
 	ID      string
-	PageID  string // of its HTTP servers (package pages); empty until one listens
+	PageID  string // of its HTTP servers (package pagelookup); empty until one listens
 	Dir     string // of its data
 	Brokers Brokers
 	Nodes   []*Node

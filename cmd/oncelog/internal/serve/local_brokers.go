@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/httpaccess"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/internal/schema/serde"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
@@ -48,7 +48,7 @@ type localBrokers struct {
 
 	restricted bool // the brokers have logins or permissions, so their metrics need the token too
 
-	pages pages.List // the pages that the brokers report to commands
+	pages pagelookup.List // the pages that the brokers report to commands
 
 	registry string        // URL of the schema registry; empty if there is none
 	schemas  *serde.Client // calls that registry with the brokers' own login
@@ -177,8 +177,8 @@ func (s *localBrokers) listen(address string, own http.Handler, flag *cli.TokenF
 	}
 	s.servers = append(s.servers, &server{address: address, listener: l, own: own})
 	if s.cluster.PageID == "" {
-		s.cluster.PageID = pages.NewID()
-		s.pages.Set(append(slices.Clone(s.pages.Get()), pages.At(s.cluster.PageID, l.Addr()))...)
+		s.cluster.PageID = pagelookup.NewID()
+		s.pages.Set(append(slices.Clone(s.pages.Get()), pagelookup.At(s.cluster.PageID, l.Addr()))...)
 	}
 	if s.token == "" {
 		page.Address = l.Addr()
@@ -206,7 +206,7 @@ func (s *localBrokers) serve(config console.Config, demos, breakable bool) error
 		if one.stop != nil {
 			continue // already serving oncelog cluster
 		}
-		one.stop = serveOn(s.app, one.listener, pages.Identify(s.cluster.PageID, s.handlerOf(one)))
+		one.stop = serveOn(s.app, one.listener, pagelookup.Identify(s.cluster.PageID, s.handlerOf(one)))
 		names = append(names, cli.ServerNames(one.address, one.listener.Addr().String())...)
 	}
 	if s.console != nil && (breakable || s.token != "") {
@@ -253,10 +253,10 @@ func (s *localBrokers) publish() error {
 		return fmt.Errorf("listen for oncelog cluster: %w", err)
 	}
 	one, token := &server{listener: l}, rand.Text()
-	s.cluster.PageID = cmp.Or(s.cluster.PageID, pages.NewID())
+	s.cluster.PageID = cmp.Or(s.cluster.PageID, pagelookup.NewID())
 	s.servers = append(s.servers, one)
 	s.writeControlFile("http://"+l.Addr().String(), token)
-	one.stop = serveOn(s.app, l, pages.Identify(s.cluster.PageID, local.WithToken(token, s.cluster.Commands())))
+	one.stop = serveOn(s.app, l, pagelookup.Identify(s.cluster.PageID, local.WithToken(token, s.cluster.Commands())))
 	return nil
 }
 

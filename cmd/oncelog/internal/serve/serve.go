@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/internal/strictmode"
 )
 
@@ -43,7 +43,7 @@ type brokerFlags struct {
 
 	disk diskOptions
 
-	clusterPage []pages.Page // page of the dev --processes that started this broker, if any
+	clusterPage []pagelookup.Page // page of the dev --processes that started this broker, if any
 
 	providers *broker.ConfigProviders // resolve the placeholders in the properties
 }

@@ -1,11 +1,11 @@
-// Package pages lets oncelog's commands find the page of a broker, and check that they have reached it.
+// Package pagelookup lets oncelog's commands find the page of a broker, and check that they have reached it.
 //
 // A command adds a tagged field to an ApiVersions request, which needs no login. An oncelog broker then adds the address and
 // the id of its pages to the response. Other brokers ignore the field, and other clients never see the response's.
 // Each page returns its id at Path, without a token.
 //
 // The id is random and new at each start, so it also distinguishes two clusters that have the same cluster id. It is not a secret.
-package pages
+package pagelookup
 
 import (
 	"crypto/rand"
