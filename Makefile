@@ -176,7 +176,7 @@ waits: build ## check with real clients that oncelog wait is never early, and th
 	tools/waits/run.sh $(WAITS)
 
 followers: build ## check that real clients go on when their follower fails, and that dead letters arrive
-	tools/followers/run.sh $(FOLLOWERS)
+	tools/failover/run.sh $(FOLLOWERS)
 
 frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/results/frameworks.md
 	cd tools && $(GO) run ./frameworks -again "$(AGAIN)" $(if $(SO_FAR),-so-far)
@@ -197,7 +197,7 @@ crash: ## kill a broker ROUNDS times under load
 	$(GO) test -count=1 -run '^TestKilledUnderLoad$$' -v -timeout 30m ./cmd/oncelog/e2e -rounds $(ROUNDS) -seed $(SEED)
 
 producers: $(if $(PROGRAM),,build) ## stop, kill and pause brokers and fail their disks, under the clients of five libraries
-	tools/followers/run.sh -producers -trials '$(ONLY)' $(if $(QUICK),-quick) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
+	tools/failover/run.sh -producers -trials '$(ONLY)' $(if $(QUICK),-quick) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
 
 judge: ## fuzz how three replicas append, with LEADERSHIPS changes of leader
 	$(GO) test -count=1 -run '^TestAppendFuzz$$' -v -timeout 30m ./replication -leaderships $(LEADERSHIPS)
@@ -247,7 +247,7 @@ failover: ## kill the leader KILLS times, and measure how long writes fail
 	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog/e2e -kills $(KILLS) -beside $(BESIDE)
 
 follower-latency: build ## measure the time from a producer to a consumer on a follower, on oncelog and on Apache Kafka
-	tools/followers/latency.sh
+	tools/failover/latency.sh
 
 group: ## have 500 members join one group, and measure time and CPU time until each has a partition
 	$(GO) test -count=1 -run '^TestLargeGroupSettles$$' -v ./cmd/oncelog/e2e -members 500

@@ -1,6 +1,6 @@
 #!/bin/bash
 # lint.sh [console]: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, examples/projects, tools/waits,
-# tools/followers, tools/outages and tools/try/python, the driven clients of tools/interop, and the console, each with the usual tools of
+# tools/failover, tools/outages and tools/try/python, the driven clients of tools/interop, and the console, each with the usual tools of
 # its language.
 # make check does the same for Go. This script installs the tools into a cache outside of the repository.
 # With the argument console, it checks only the console.
@@ -82,7 +82,7 @@ done
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" warehouse.py
 )
 (
-  cd ../../tools/followers # in examples/frameworks, the folder aiokafka would be taken for the package
+  cd ../../tools/failover # in examples/frameworks, the folder aiokafka would be taken for the package
   ruff check --select E,F,I,B,UP . ../waits
   ruff format --check . ../waits
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../waits
@@ -115,7 +115,7 @@ files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/es
 
 (cd ../../tools/waits/billing && "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" --global require,module ./*.js)
 once java "google-java-format $format" install_java
-files '*.java' '../projects/*.java' ../../tools/{waits,followers,outages}/*.java ../../tools/interop/java/Driven*.java \
+files '*.java' '../projects/*.java' ../../tools/{waits,failover,outages}/*.java ../../tools/interop/java/Driven*.java \
   ../../tools/containers/java/CatchUp.java ../../tools/waits/billing/*/*.java |
   xargs java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed
 echo "lint: no problems"

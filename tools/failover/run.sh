@@ -8,5 +8,5 @@ here=$(cd "$(dirname "$0")" && pwd)
 CACHE=$JVM_CACHE "$here/../interop/install" python
 jvm_build "$here" "$(awk '$1 == "java" { print $2 }' "$here/../interop/clients.txt" | sort -V | tail -1)"
 cd "$here"
-go build -o "$JVM_CACHE/bin/followers" .
-exec "$JVM_CACHE/bin/followers" -classpath "$CP" -python "$JVM_CACHE/python/bin/python" "$@"
+go build -o "$JVM_CACHE/bin/failover" .
+exec "$JVM_CACHE/bin/failover" -classpath "$CP" -python "$JVM_CACHE/python/bin/python" "$@"
