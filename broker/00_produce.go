@@ -44,7 +44,7 @@ type producePartition struct {
 
 // A produceReply holds a Produce request and the outcome for each of its partitions, in request order.
 type produceReply struct {
-	b      *Broker
+	b      *core
 	req    *kmsg.ProduceRequest
 	conn   *protocol.Conn
 	all    []producePartition
@@ -57,7 +57,7 @@ type produceReply struct {
 var produceReplies = sync.Pool{New: func() any { return new(produceReply) }}
 
 // newProduceReply returns a pooled reply with one entry for each partition of req.
-func (b *Broker) newProduceReply(req *kmsg.ProduceRequest) *produceReply {
+func (b *core) newProduceReply(req *kmsg.ProduceRequest) *produceReply {
 	r := produceReplies.Get().(*produceReply)
 	r.b, r.req = b, req
 	count := 0
@@ -102,7 +102,7 @@ func resetProduceRequest(r *kmsg.ProduceRequest) {
 //   - With acks=0 there is no response; an error closes the connection.
 //
 // Versions: v3 transactional id; v7 zstd; v8 record errors (KIP-467); v9 flexible; v10 current leader (KIP-951); v11 TRANSACTION_ABORTABLE, v12 implicit adds (KIP-890); v13 topic ids (KIP-516).
-func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protocol.Reply, error) {
+func (b *core) produce(ctx context.Context, req *kmsg.ProduceRequest) (protocol.Reply, error) {
 	// The stages, and the fields of producePartition that each one sets. A batch that has an error is not appended.
 	//
 	//	newProduceReply     name, id, number, batch
@@ -191,7 +191,7 @@ func mayRepeat(topics []kmsg.ProduceRequestTopic) bool {
 
 // checkProduce resolves the partition of p, validates its batch, and rewrites the batch if the topic's settings require
 // it. It stores any error in p.err.
-func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.ProduceRequest, p *producePartition) {
+func (b *core) checkProduce(ctx context.Context, set *topicSet, req *kmsg.ProduceRequest, p *producePartition) {
 	p.topic, p.partition, p.err = set.resolve(p.name, p.id, req.Version >= 13, p.number)
 	if known := p.topic != nil; known && (req.Acks < -1 || req.Acks > 1) {
 		p.err = fmt.Errorf("acks must be 0, 1 or -1 (all), not %d: %w", req.Acks, kerr.InvalidRequiredAcks)
@@ -232,7 +232,7 @@ var errNoTransactionalID = fmt.Errorf("the request has transactional records, bu
 // verifyProduce verifies the transactional batches with their transaction coordinator (KIP-890), and sets the err of
 // each and its verification, which the append checks. If there is a transactional batch but no
 // transactional id, all partitions of the request fail.
-func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
+func (b *core) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
 	var batches []txnBatch
 	var which []int
 	for i := range all {
@@ -269,7 +269,7 @@ func (p *producePartition) mayBeSplit(version int16) bool {
 
 // append appends the batches that have no error yet, concurrently, and waits for as many replicas as req.Acks requires.
 // A single partition is handled in the connection's own goroutine.
-func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
+func (b *core) append(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
 	var deadline time.Time
 	if req.Acks == -1 {
 		deadline = time.Now().Add(time.Duration(max(req.TimeoutMillis, 0)) * time.Millisecond)
@@ -296,7 +296,7 @@ func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []pro
 
 // startAppendOne appends the batch of p in a new goroutine that others tracks. It is separate from append so that a
 // request for one partition does not allocate the closure.
-func (b *Broker) startAppendOne(
+func (b *core) startAppendOne(
 	ctx context.Context, others *server.Tasks, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition,
 ) {
 	others.Start(func() { b.appendOne(ctx, req, deadline, p) })
@@ -308,7 +308,7 @@ const maxVerifyAttempts = 3
 
 // appendOne appends the batch of p to its partition and stores the outcome in p. A non-zero deadline limits only the
 // wait for other replicas, as in Kafka.
-func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
+func (b *core) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
 	since := server.BeginWait(ctx)
 	defer server.EndWait(ctx, since)
 	for attempt := 1; ; attempt++ {
@@ -359,7 +359,7 @@ func (p *producePartition) isTV2(version int16) bool {
 
 // verifyAgain repeats the transaction verification for a batch whose append lacked a valid guard, and stores
 // the result in p.verified.
-func (b *Broker) verifyAgain(ctx context.Context, req *kmsg.ProduceRequest, p *producePartition) error {
+func (b *core) verifyAgain(ctx context.Context, req *kmsg.ProduceRequest, p *producePartition) error {
 	again := []txnBatch{p.txnBatch(req)}
 	err := b.verifyTxns(ctx, again)[0]
 	p.verified = again[0].verification

@@ -33,7 +33,7 @@ type fetchState struct {
 // A fetchReply holds the state of a Fetch request until its response is encoded. The records are read during encoding,
 // directly into the send buffer.
 type fetchReply struct {
-	b          *Broker
+	b          *core
 	conn       *protocol.Conn
 	request    *protocol.Request
 	version    int16
@@ -88,7 +88,7 @@ func resetFetchRequest(r *kmsg.FetchRequest) {
 //     the consumer to one (fetch_redirect.go).
 //
 // Versions: v4 isolation level; v5 log start; v7 sessions (KIP-227); v9 leader epochs (KIP-320); v11 rack (KIP-392); v12 diverging epoch; v13 topic ids (KIP-516); v15 replica state; v16 node endpoints (KIP-951).
-func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Reply, error) {
+func (b *core) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Reply, error) {
 	r := fetchReplies.Get().(*fetchReply)
 	r.request = protocol.RequestFrom(ctx)
 	r.b, r.conn, r.version, r.committed, r.measured = b, r.request.Conn, req.Version, req.IsolationLevel == readCommitted, -1

@@ -46,7 +46,7 @@ const readCommitted = 1
 // Versions: v2 isolation level; v4 current leader epoch; v7 max timestamp
 // (KIP-734); v8 earliest local (KIP-405); v9 latest tiered (KIP-1005); v11
 // earliest pending upload (KIP-1023).
-func (b *Broker) listOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) error {
+func (b *core) listOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) error {
 	ctx, cancel := context.WithTimeout(ctx, awaitLeaderTime) // for all partitions together
 	defer cancel()
 	type place struct {
@@ -81,7 +81,7 @@ func (b *Broker) listOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, 
 }
 
 // listOffset looks up the offset for the requested timestamp in one partition and stores it in result.
-func (b *Broker) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, topic string, requested kmsg.ListOffsetsRequestTopicPartition, result *kmsg.ListOffsetsResponseTopicPartition) error {
+func (b *core) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, topic string, requested kmsg.ListOffsetsRequestTopicPartition, result *kmsg.ListOffsetsResponseTopicPartition) error {
 	p, err := b.partitionByName(topic, requested.Partition)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (b *Broker) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, t
 // checkListLeader returns an error unless this node leads p in the given leader epoch (any epoch if negative). During an
 // election it returns OFFSET_NOT_AVAILABLE (LEADER_NOT_AVAILABLE below ListOffsets v5), so that the client is
 // not sent to another broker (KIP-207).
-func (b *Broker) checkListLeader(p *replication.Partition, epoch int32, version int16) error {
+func (b *core) checkListLeader(p *replication.Partition, epoch int32, version int16) error {
 	l := p.Leadership()
 	err := b.checkLeader(p, epoch)
 	switch {
@@ -126,7 +126,7 @@ func (b *Broker) checkListLeader(p *replication.Partition, epoch int32, version 
 
 // mayBeElected reports whether p, which knows no leader, can take part in an election. A replica that is offline or cut off does not
 // learn of a new leader, and aiokafka would stay with it for the whole outage.
-func (b *Broker) mayBeElected(p *replication.Partition) bool {
+func (b *core) mayBeElected(p *replication.Partition) bool {
 	voters := p.Voters()
 	return len(voters) <= 1 || !p.LogInfo().Offline && len(b.member.Heard(voters)) > len(voters)/2
 }

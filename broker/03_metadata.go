@@ -35,7 +35,7 @@ const autoCreateTime = 10 * time.Second
 //   - v10 and v11 can encode ids and null names but do not support them: either makes the whole request INVALID_REQUEST.
 //
 // Versions: v1 controller id; v2 cluster id; v4 auto creation may be refused; v7 leader epochs; v8 authorized operations; v10 topic ids (KIP-516); v12 names may be null; v13 top-level error (KIP-1102).
-func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) error {
+func (b *core) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) error {
 	if req.Version < 12 && slices.ContainsFunc(req.Topics, func(requested kmsg.MetadataRequestTopic) bool { return requested.Topic == nil || byID(requested) }) {
 		for _, requested := range req.Topics {
 			resp.Topics = append(resp.Topics, topicMetadataError(req, requested, kerr.InvalidRequest))
@@ -126,7 +126,7 @@ func byID(requested kmsg.MetadataRequestTopic) bool { return requested.TopicID !
 
 // metadataOf returns the Metadata response entry for one topic that was requested by name or id. It may create the
 // topic automatically.
-func (b *Broker) metadataOf(
+func (b *core) metadataOf(
 	ctx context.Context, req *kmsg.MetadataRequest, permissions *access.Permissions, creation *autoCreation,
 	requested kmsg.MetadataRequestTopic,
 ) kmsg.MetadataResponseTopic {
@@ -172,13 +172,13 @@ type autoCreation struct {
 	tried   []string
 }
 
-func (b *Broker) mayCreate(req *kmsg.MetadataRequest) bool {
+func (b *core) mayCreate(req *kmsg.MetadataRequest) bool {
 	return (req.AllowAutoTopicCreation || req.Version < 4) && b.settings().AutoCreateTopics
 }
 
 // topicToDescribe returns the topic with the given name. If it does not exist, topicToDescribe may create it for the
 // next request; as in Kafka, the current request gets UNKNOWN_TOPIC_OR_PARTITION.
-func (b *Broker) topicToDescribe(
+func (b *core) topicToDescribe(
 	ctx context.Context, name string, permissions *access.Permissions, creation *autoCreation,
 ) (*topic, error) {
 	if t, ok := b.topics.load().names[name]; ok {
@@ -204,7 +204,7 @@ func (b *Broker) topicToDescribe(
 
 // autoCreate creates a topic with the default settings. beside lists the topics that the same request has already tried
 // to create. It is no error if the topic exists.
-func (b *Broker) autoCreate(ctx context.Context, name string, beside []string) error {
+func (b *core) autoCreate(ctx context.Context, name string, beside []string) error {
 	if slices.Contains(coordinatorTopics, name) { // with default settings, the schema registry's topic would lose schemas to retention
 		return b.ensureInternal(ctx, name)
 	}
@@ -217,7 +217,7 @@ func (b *Broker) autoCreate(ctx context.Context, name string, beside []string) e
 
 // createOnDemand is like createTopicAndWait for a topic that is created automatically, and waits for at most peerWaitTime.
 // In the strict mode, clients see the topic late.
-func (b *Broker) createOnDemand(ctx context.Context, spec cluster.TopicSpec) error {
+func (b *core) createOnDemand(ctx context.Context, spec cluster.TopicSpec) error {
 	create := func() error {
 		ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 		defer cancel()
@@ -231,7 +231,7 @@ func (b *Broker) createOnDemand(ctx context.Context, spec cluster.TopicSpec) err
 
 // describeMetadata returns the Metadata response entry for an existing topic. elsewhere holds the states of partitions
 // without a local replica.
-func (b *Broker) describeMetadata(
+func (b *core) describeMetadata(
 	req *kmsg.MetadataRequest, permissions *access.Permissions, t *topic, elsewhere map[replication.PartitionID]partitionState,
 ) kmsg.MetadataResponseTopic {
 	result := kmsg.NewMetadataResponseTopic()
@@ -261,7 +261,7 @@ type partitionState struct {
 
 // stateOf returns the state of a partition as this node knows it. elsewhere holds the states of partitions without a
 // local replica. An unresponsive leader is reported as no leader.
-func (b *Broker) stateOf(t *topic, partition int, elsewhere map[replication.PartitionID]partitionState) partitionState {
+func (b *core) stateOf(t *topic, partition int, elsewhere map[replication.PartitionID]partitionState) partitionState {
 	if known, ok := elsewhere[t.partitionID(partition)]; ok {
 		return known
 	}

@@ -26,7 +26,7 @@ import (
 //   - Generation -1 is accepted only while the group has no members.
 //
 // Versions: v2-4 retention time; v6 leader epoch; v7 static members (KIP-345); v8 flexible; v9 GROUP_ID_NOT_FOUND (KIP-848); v10 topic ids (KIP-848).
-func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) error {
+func (b *core) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) error {
 	p := b.permissionsOf(ctx)
 	group := p.Require(acl.Read, acl.Group, req.Group)
 	var refused []kmsg.OffsetCommitResponseTopic

@@ -20,7 +20,7 @@ import (
 //   - A listing of all topics omits those that the client may not describe.
 //
 // Versions: v2 null topics, error of the whole; v5 leader epoch; v6 flexible; v7 RequireStable (KIP-447); v8 several groups (KIP-709); v9 member id and epoch (KIP-848); v10 topic ids (KIP-848).
-func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
+func (b *core) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
 	defer b.recordLookups(ctx, req, resp)
 	p := b.permissionsOf(ctx)
 	if p == nil {
@@ -58,7 +58,7 @@ func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, 
 
 // mayDescribe reports whether the client may describe a topic, given by name or id. An unknown id is allowed, because
 // it reveals nothing.
-func (b *Broker) mayDescribe(p *access.Permissions, name string, id [16]byte) bool {
+func (b *core) mayDescribe(p *access.Permissions, name string, id [16]byte) bool {
 	if t, ok := b.image().TopicByID(id); ok && name == "" {
 		name = t.Name
 	}
@@ -66,7 +66,7 @@ func (b *Broker) mayDescribe(p *access.Permissions, name string, id [16]byte) bo
 }
 
 // offsetFetchOfOne handles OffsetFetch before v8, where a request names a single group, and applies the client's permissions p.
-func (b *Broker) offsetFetchOfOne(
+func (b *core) offsetFetchOfOne(
 	ctx context.Context, p *access.Permissions, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse,
 ) error {
 	missing := p.Require(acl.Describe, acl.Group, req.Group)

@@ -38,7 +38,7 @@ const (
 //
 // Versions: v1 coordinator type; v3 flexible; v4 several keys (KIP-699); v5 TRANSACTION_ABORTABLE (KIP-890);
 // v6 share coordinators, whose keys are group:topicId:partition (KIP-932).
-func (b *Broker) findCoordinator(ctx context.Context, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) error {
+func (b *core) findCoordinator(ctx context.Context, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) error {
 	keys := req.CoordinatorKeys
 	if req.Version < 4 {
 		keys = []string{req.CoordinatorKey}
@@ -74,7 +74,7 @@ type foundCoordinator struct {
 
 // findCoordinators returns the coordinator of each key, which is the leader of the key's partition in an internal topic. It
 // checks permissions and creates that topic if necessary.
-func (b *Broker) findCoordinators(ctx context.Context, req *kmsg.FindCoordinatorRequest, keys []string) []foundCoordinator {
+func (b *core) findCoordinators(ctx context.Context, req *kmsg.FindCoordinatorRequest, keys []string) []foundCoordinator {
 	results, partitions := make([]foundCoordinator, len(keys)), make([]int32, len(keys))
 	wanted := map[int32]coordinatorKey{} // one key for each partition
 	internal := sync.OnceValues(func() (*topic, error) { return b.coordinatorTopic(ctx, req.CoordinatorType) })
@@ -103,7 +103,7 @@ func (b *Broker) findCoordinators(ctx context.Context, req *kmsg.FindCoordinator
 
 // admitCoordinatorKey returns an error unless key is valid and the client may ask for its coordinator. partitionOf returns the
 // key's partition, once the internal topic exists.
-func (b *Broker) admitCoordinatorKey(
+func (b *core) admitCoordinatorKey(
 	ctx context.Context, req *kmsg.FindCoordinatorRequest, key string,
 ) (partitionOf func(key string) int32, err error) {
 	permissions := b.permissionsOf(ctx)
@@ -123,7 +123,7 @@ func (b *Broker) admitCoordinatorKey(
 }
 
 // coordinatorTopic returns the internal topic of a kind of coordinator, which it creates if necessary.
-func (b *Broker) coordinatorTopic(ctx context.Context, kind int8) (*topic, error) {
+func (b *core) coordinatorTopic(ctx context.Context, kind int8) (*topic, error) {
 	name := [...]string{groupCoordinator: offsetsTopic, txnCoordinator: txnTopic, shareCoordinator: shareTopic}[kind]
 	if err := b.ensureInternal(ctx, name); err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func (b *Broker) coordinatorTopic(ctx context.Context, kind int8) (*topic, error
 // servingLeaders returns the leader of each wanted partition of the internal topic t, unless its coordinator refuses requests. It
 // waits for such leaders during the first awaitLeaderTime, because the broker may have just started, or a coordinator may be
 // handing over. The partitions share that time, so the wait does not grow with their number.
-func (b *Broker) servingLeaders(ctx context.Context, t *topic, wanted map[int32]coordinatorKey) map[int32]foundCoordinator {
+func (b *core) servingLeaders(ctx context.Context, t *topic, wanted map[int32]coordinatorKey) map[int32]foundCoordinator {
 	ctx, cancel := context.WithTimeout(ctx, awaitLeaderTime+remoteStateTimeout) // the last leader must still be asked
 	defer cancel()
 	waiting, stop := context.WithTimeout(ctx, awaitLeaderTime)
@@ -159,7 +159,7 @@ func (b *Broker) servingLeaders(ctx context.Context, t *topic, wanted map[int32]
 
 // expectsNewLeader reports whether partition i of t may soon have another leader. Otherwise a wait
 // would only delay the later requests on the client's connection.
-func (b *Broker) expectsNewLeader(t *topic, i int32) bool {
+func (b *core) expectsNewLeader(t *topic, i int32) bool {
 	if t.isUsable(int(i)) && t.partitions[i].Leadership().Leader < 0 {
 		return true // the broker may have just started, and not hear the others yet
 	}
@@ -189,7 +189,7 @@ func watchLeader(t *topic, i int32) (awaitChange func(context.Context) bool) {
 // servingLeader returns the leader of partition i of the internal topic t, unless its coordinator refuses requests for key.
 //
 // Errors: COORDINATOR_NOT_AVAILABLE.
-func (b *Broker) servingLeader(ctx context.Context, t *topic, i int32, key coordinatorKey) (*cluster.Broker, error) {
+func (b *core) servingLeader(ctx context.Context, t *topic, i int32, key coordinatorKey) (*cluster.Broker, error) {
 	node, ok := b.image().Broker(b.leaderOf(ctx, t, i))
 	if !ok {
 		return nil, fmt.Errorf("%s-%d has no leader: %w", t.Name, i, kerr.CoordinatorNotAvailable)

@@ -15,7 +15,7 @@ import (
 //   - It succeeds while the coordinator is loading.
 //
 // Versions: v3 static members (KIP-345); v4 flexible.
-func (b *Broker) heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse) error {
+func (b *core) heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse) error {
 	if err := b.permissionsOf(ctx).Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 // leaveGroup removes members from a classic group. It requires Read on the group.
 //
 // Versions: v3 several members, by instance id too (KIP-345); v4 flexible; v5 reasons (KIP-800).
-func (b *Broker) leaveGroup(ctx context.Context, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) error {
+func (b *core) leaveGroup(ctx context.Context, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) error {
 	if err := b.permissionsOf(ctx).Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}

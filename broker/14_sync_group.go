@@ -16,7 +16,7 @@ import (
 //   - The leader's assignment is committed to __consumer_offsets before any member receives it.
 //
 // Versions: v3 static members (KIP-345); v4 flexible; v5 protocol type and name (KIP-559).
-func (b *Broker) syncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) error {
+func (b *core) syncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) error {
 	if err := b.permissionsOf(ctx).Require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}

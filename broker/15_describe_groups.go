@@ -17,7 +17,7 @@ import (
 //   - An unknown group is reported as Dead: without an error before v6, and with GROUP_ID_NOT_FOUND from v6.
 //
 // Versions: v3 authorized operations (KIP-430); v4 static members (KIP-345); v5 flexible; v6 error message (KIP-1043).
-func (b *Broker) describeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) error {
+func (b *core) describeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) error {
 	p := b.permissionsOf(ctx)
 	var refused []kmsg.DescribeGroupsResponseGroup
 	req.Groups = access.Permitted(p, req.Groups, func(name *string) error { return p.Require(acl.Describe, acl.Group, *name) },

@@ -14,7 +14,7 @@ import (
 //   - The response lists only the groups that this node coordinates, not all groups of the cluster.
 //
 // Versions: v3 flexible; v4 states (KIP-518); v5 types (KIP-848).
-func (b *Broker) listGroups(ctx context.Context, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {
+func (b *core) listGroups(ctx context.Context, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {
 	err := b.groups.ListGroups(ctx, req, resp)
 	if p := b.permissionsOf(ctx); !p.May(acl.Describe, acl.Cluster, acl.ClusterName) {
 		resp.Groups = slices.DeleteFunc(resp.Groups,

@@ -15,7 +15,7 @@ import (
 //   - The request selects the mechanism of a login. It fails with ILLEGAL_SASL_STATE on a listener without logins, and
 //     on a connection that has logged in and need not reauthenticate.
 //   - With v0, the SASL tokens that follow are sent bare, without a request header.
-func (b *Broker) saslHandshake(ctx context.Context, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) error {
+func (b *core) saslHandshake(ctx context.Context, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) error {
 	l := server.LoginFrom(ctx)
 	if l == nil || l.IsDone() {
 		return kerr.IllegalSaslState

@@ -32,7 +32,7 @@ import (
 //
 // Versions: v4 defaults; v5 partitions and configs in the answer (KIP-525); v7
 // topic id (KIP-516). Source: ReplicationControlManager.createTopics.
-func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) error {
+func (b *core) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) error {
 	changing, waiting, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	named := countNames(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
@@ -88,7 +88,7 @@ type createdTopics struct {
 }
 
 // createWithinQuota creates or validates the topic t of req, if the client's quota of mutations allows it.
-func (b *Broker) createWithinQuota(
+func (b *core) createWithinQuota(
 	ctx context.Context, req *kmsg.CreateTopicsRequest, t kmsg.CreateTopicsRequestTopic, earlier *createdTopics,
 ) (cluster.Topic, error) {
 	if b.server.Quotas().LimitsMutations() { // only valid topics count against the quota, also with ValidateOnly
@@ -111,7 +111,7 @@ func (b *Broker) createWithinQuota(
 // As in Kafka, the first limit also counts the partitions of invalid and existing topics, and the second does not.
 //
 // Errors: POLICY_VIOLATION. Source: ReplicationControlManager.validateTotalNumberOfPartitions, and MAX_RECORDS_PER_USER_OP.
-func (b *Broker) checkTotals(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic, counts func(topic string) bool) error {
+func (b *core) checkTotals(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic, counts func(topic string) bool) error {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t kmsg.CreateTopicsRequestTopic) bool { return !counts(t.Topic) })
 	recordsOf := func(t kmsg.CreateTopicsRequestTopic) int64 {
 		return 1 + int64(len(t.Configs)) + b.requestedPartitions(t)
@@ -142,7 +142,7 @@ func (b *Broker) checkTotals(ctx context.Context, topics []kmsg.CreateTopicsRequ
 }
 
 // requestedPartitions returns the number of partitions that t requests, or 0 if the number is invalid.
-func (b *Broker) requestedPartitions(t kmsg.CreateTopicsRequestTopic) int64 {
+func (b *core) requestedPartitions(t kmsg.CreateTopicsRequestTopic) int64 {
 	switch {
 	case len(t.ReplicaAssignment) > 0:
 		return int64(len(t.ReplicaAssignment))
@@ -153,7 +153,7 @@ func (b *Broker) requestedPartitions(t kmsg.CreateTopicsRequestTopic) int64 {
 }
 
 // createTopic creates the topic that t describes, or only validates it if validateOnly is set.
-func (b *Broker) createTopic(
+func (b *core) createTopic(
 	ctx context.Context, t kmsg.CreateTopicsRequestTopic, earlier *createdTopics, validateOnly bool,
 ) (cluster.Topic, error) {
 	spec := cluster.TopicSpec{
@@ -202,7 +202,7 @@ func assignmentsOf(given []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([][]
 // addTopic applies the default partition count and replication factor to spec and creates the topic in the cluster
 // metadata, if the brokers have enough free file descriptors for it. An error in spec itself takes precedence over that
 // limit. files is nil unless the request has several topics.
-func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec, files *fileSurvey) (cluster.Topic, error) {
+func (b *core) addTopic(ctx context.Context, spec cluster.TopicSpec, files *fileSurvey) (cluster.Topic, error) {
 	if len(spec.Assignments) == 0 {
 		if spec.Partitions == -1 {
 			spec.Partitions = b.settings().NumPartitions
@@ -231,7 +231,7 @@ func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec, files *fi
 }
 
 // defaultReplicas returns the replication factor of a topic whose creation names none. A fixture creates that of the schemas so.
-func (b *Broker) defaultReplicas(name string, s *settings.Broker) int16 {
+func (b *core) defaultReplicas(name string, s *settings.Broker) int16 {
 	if name != registrystore.Topic {
 		return s.ReplicationFactor
 	}
@@ -242,7 +242,7 @@ func (b *Broker) defaultReplicas(name string, s *settings.Broker) int16 {
 // createTopicAndWait creates a topic and waits until its partitions can be used or ctx is done.
 //
 // Errors: REQUEST_TIMED_OUT if the wait times out, although the topic exists.
-func (b *Broker) createTopicAndWait(ctx context.Context, spec cluster.TopicSpec) error {
+func (b *core) createTopicAndWait(ctx context.Context, spec cluster.TopicSpec) error {
 	made, err := b.addTopic(ctx, spec, nil)
 	if err != nil {
 		return err
@@ -251,7 +251,7 @@ func (b *Broker) createTopicAndWait(ctx context.Context, spec cluster.TopicSpec)
 }
 
 // awaitCreated is the wait of createTopicAndWait.
-func (b *Broker) awaitCreated(ctx context.Context, made cluster.Topic) error {
+func (b *core) awaitCreated(ctx context.Context, made cluster.Topic) error {
 	err := b.awaitServed(ctx, made.ID, len(made.Partitions))
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("topic %s was created, but its partitions have no leader yet: %w", made.Name, kerr.RequestTimedOut)
@@ -260,7 +260,7 @@ func (b *Broker) awaitCreated(ctx context.Context, made cluster.Topic) error {
 }
 
 // describeCreated stores the id, partition count, replication factor and configs of a new topic in result.
-func (b *Broker) describeCreated(result *kmsg.CreateTopicsResponseTopic, made cluster.Topic) {
+func (b *core) describeCreated(result *kmsg.CreateTopicsResponseTopic, made cluster.Topic) {
 	result.TopicID = made.ID
 	result.NumPartitions = int32(len(made.Partitions))
 	result.ReplicationFactor = int16(len(made.Partitions[0].Replicas))

@@ -25,7 +25,7 @@ import (
 //
 // Versions: v5 error message (KIP-599); v6 topic ids (KIP-516). Source:
 // ControllerApis.deleteTopics.
-func (b *Broker) deleteTopics(ctx context.Context, req *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) error {
+func (b *core) deleteTopics(ctx context.Context, req *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) error {
 	changing, waiting, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	requested := req.Topics
@@ -80,7 +80,7 @@ func topicKeyOf(name *string, id [16]byte) topicKey {
 
 // otherKey returns the alternative key of an existing topic: its id if t gives its name, and its name if t gives its
 // id. exists is false if the topic is unknown or the client may not delete it.
-func (b *Broker) otherKey(permissions *access.Permissions, t kmsg.DeleteTopicsRequestTopic) (key topicKey, exists bool) {
+func (b *core) otherKey(permissions *access.Permissions, t kmsg.DeleteTopicsRequestTopic) (key topicKey, exists bool) {
 	found, err := b.topicToDelete(t)
 	switch {
 	case err != nil || !permissions.May(acl.Delete, acl.Topic, found.Name):
@@ -91,7 +91,7 @@ func (b *Broker) otherKey(permissions *access.Permissions, t kmsg.DeleteTopicsRe
 	return topicKey{name: found.Name}, true
 }
 
-func (b *Broker) deletionAllowed(version int16) error {
+func (b *core) deletionAllowed(version int16) error {
 	switch {
 	case b.settings().DeleteTopics:
 		return nil
@@ -102,7 +102,7 @@ func (b *Broker) deletionAllowed(version int16) error {
 }
 
 // deleteTopic checks permissions and the mutation quota, deletes one topic, and stores its name and id in result.
-func (b *Broker) deleteTopic(
+func (b *core) deleteTopic(
 	ctx context.Context, permissions *access.Permissions, t kmsg.DeleteTopicsRequestTopic, version int16,
 	result *kmsg.DeleteTopicsResponseTopic,
 ) error {
@@ -136,7 +136,7 @@ func (b *Broker) deleteTopic(
 }
 
 // topicToDelete returns the topic that t identifies by name or id, or an error if it is unknown.
-func (b *Broker) topicToDelete(t kmsg.DeleteTopicsRequestTopic) (*cluster.Topic, error) {
+func (b *core) topicToDelete(t kmsg.DeleteTopicsRequestTopic) (*cluster.Topic, error) {
 	if t.Topic != nil {
 		if found, ok := b.image().Topic(*t.Topic); ok {
 			return found, nil

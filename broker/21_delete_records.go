@@ -21,7 +21,7 @@ import (
 //   - A topic that is only compacted fails with POLICY_VIOLATION.
 //
 // Versions: v2 flexible. Source: KIP-107, ReplicaManager.deleteRecordsOnLocalLog.
-func (b *Broker) deleteRecords(ctx context.Context, req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResponse) error {
+func (b *core) deleteRecords(ctx context.Context, req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResponse) error {
 	ctx, _, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	permissions := b.permissionsOf(ctx)
@@ -47,7 +47,7 @@ func (b *Broker) deleteRecords(ctx context.Context, req *kmsg.DeleteRecordsReque
 
 // deleteBefore deletes the records before offset in a partition that this node leads. It returns the new low watermark,
 // or -1 on any error.
-func (b *Broker) deleteBefore(ctx context.Context, topic string, partition int32, offset int64) (int64, error) {
+func (b *core) deleteBefore(ctx context.Context, topic string, partition int32, offset int64) (int64, error) {
 	p, err := b.ledByName(topic, partition, -1)
 	if err != nil {
 		return -1, err

@@ -19,7 +19,7 @@ import (
 //
 // Versions: v2 flexible; v3 the producer's own id and epoch (KIP-360); v4
 // PRODUCER_FENCED (KIP-588); v5 TRANSACTION_ABORTABLE (KIP-890).
-func (b *Broker) initProducerID(ctx context.Context, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) error {
+func (b *core) initProducerID(ctx context.Context, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) error {
 	if err := b.permissionsOf(ctx).RequireProducerID(req.TransactionalID); err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 //   - Epoch 0, which no leader has, ends with the oldest epoch that has records.
 //
 // Versions: v2 current leader epoch (KIP-320); v3 replica id; v4 flexible.
-func (b *Broker) offsetForLeaderEpoch(ctx context.Context, req *kmsg.OffsetForLeaderEpochRequest, resp *kmsg.OffsetForLeaderEpochResponse) error {
+func (b *core) offsetForLeaderEpoch(ctx context.Context, req *kmsg.OffsetForLeaderEpochRequest, resp *kmsg.OffsetForLeaderEpochResponse) error {
 	permissions := b.permissionsOf(ctx)
 	if permissions.May(acl.ClusterAction, acl.Cluster, acl.ClusterName) {
 		permissions = nil

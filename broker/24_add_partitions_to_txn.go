@@ -24,7 +24,7 @@ import (
 //
 // Versions: v2 PRODUCER_FENCED (KIP-588); v3 flexible. From v4 on brokers ask
 // each other (KIP-890), which is not done over this listener.
-func (b *Broker) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitionsToTxnRequest, resp *kmsg.AddPartitionsToTxnResponse) error {
+func (b *core) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitionsToTxnRequest, resp *kmsg.AddPartitionsToTxnResponse) error {
 	set, permissions := b.topics.load(), b.permissionsOf(ctx).Within(req.TransactionalID)
 	whole := permissions.Require(acl.Write, acl.TransactionalID, req.TransactionalID)
 	var all []txn.Participant

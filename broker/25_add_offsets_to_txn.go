@@ -15,7 +15,7 @@ import (
 //     transaction, like any other partition.
 //
 // Versions: v2 PRODUCER_FENCED (KIP-588); v3 flexible; v4 TRANSACTION_ABORTABLE (KIP-890).
-func (b *Broker) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest, _ *kmsg.AddOffsetsToTxnResponse) error {
+func (b *core) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest, _ *kmsg.AddOffsetsToTxnResponse) error {
 	p := b.permissionsOf(ctx).Within(req.TransactionalID)
 	if err := p.Require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil {
 		return err
@@ -33,7 +33,7 @@ func (b *Broker) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnR
 }
 
 // offsetsParticipant returns the transaction participant for the given partition of __consumer_offsets.
-func (b *Broker) offsetsParticipant(partition int32) txn.Participant {
+func (b *core) offsetsParticipant(partition int32) txn.Participant {
 	p := txn.Participant{Topic: offsetsTopic, Partition: partition}
 	if t, ok := b.image().Topic(offsetsTopic); ok {
 		p.TopicID = t.ID

@@ -20,7 +20,7 @@ import (
 //
 // Versions: v2 PRODUCER_FENCED (KIP-588); v3 flexible; v4 TRANSACTION_ABORTABLE
 // (KIP-890); v5 returns what the next transaction is stamped with (KIP-890).
-func (b *Broker) endTxn(ctx context.Context, req *kmsg.EndTxnRequest, resp *kmsg.EndTxnResponse) error {
+func (b *core) endTxn(ctx context.Context, req *kmsg.EndTxnRequest, resp *kmsg.EndTxnResponse) error {
 	if err := b.permissionsOf(ctx).Require(acl.Write, acl.TransactionalID, req.TransactionalID); err != nil {
 		return err
 	}

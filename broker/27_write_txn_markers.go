@@ -23,7 +23,7 @@ import (
 //   - Each partition has its own result, which is set once its marker is committed.
 //
 // Versions: v1 flexible; v2 transaction version (KIP-1228), which an abort does not depend on.
-func (b *Broker) writeTxnMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersRequest, resp *kmsg.WriteTxnMarkersResponse) error {
+func (b *core) writeTxnMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersRequest, resp *kmsg.WriteTxnMarkersResponse) error {
 	p := b.permissionsOf(ctx)
 	var missing error
 	if !p.May(acl.ClusterAction, acl.Cluster, acl.ClusterName) {
@@ -55,7 +55,7 @@ func (b *Broker) writeTxnMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersR
 // abortHanging appends an abort marker for the producer of m to a partition that this node leads. It rejects commit markers.
 //
 // Errors: CLUSTER_AUTHORIZATION_FAILED, those of Partition.AppendMarker.
-func (b *Broker) abortHanging(ctx context.Context, topic string, partition int32, m *kmsg.WriteTxnMarkersRequestMarker) error {
+func (b *core) abortHanging(ctx context.Context, topic string, partition int32, m *kmsg.WriteTxnMarkersRequestMarker) error {
 	if m.Committed {
 		return fmt.Errorf("clients can abort a hanging transaction, but not commit it: %w", kerr.ClusterAuthorizationFailed)
 	}

@@ -19,7 +19,7 @@ import (
 //   - From v3 the member and its generation fence a zombie (KIP-447).
 //
 // Versions: v2 leader epoch; v3 flexible; v4 TRANSACTION_ABORTABLE (KIP-890); v6 topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
-func (b *Broker) txnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) error {
+func (b *core) txnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) error {
 	p := b.permissionsOf(ctx).Within(req.TransactionalID)
 	whole := p.Require(acl.Write, acl.TransactionalID, req.TransactionalID)
 	if whole == nil {

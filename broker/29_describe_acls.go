@@ -20,7 +20,7 @@ var errNoAuthorizer = kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is conf
 //   - The response lists the ACLs that match the filter, grouped by resource. A filter with an unknown code matches none.
 //
 // Errors: SECURITY_DISABLED. Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclApis.
-func (b *Broker) describeACLs(ctx context.Context, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACLsResponse) error {
+func (b *core) describeACLs(ctx context.Context, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACLsResponse) error {
 	if err := b.administersACLs(ctx, acl.Describe); err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (b *Broker) describeACLs(ctx context.Context, req *kmsg.DescribeACLsRequest
 }
 
 // administersACLs returns an error unless an authorizer is configured and the client may perform op on the cluster.
-func (b *Broker) administersACLs(ctx context.Context, op acl.Operation) error {
+func (b *core) administersACLs(ctx context.Context, op acl.Operation) error {
 	if b.authorizer == nil {
 		return errNoAuthorizer
 	}

@@ -25,7 +25,7 @@ import (
 //   - An ACL that already exists is no error.
 //
 // Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclControlManager.
-func (b *Broker) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) error {
+func (b *core) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) error {
 	whole := cmp.Or(b.administersACLs(ctx, acl.Alter), checkChanges(ctx, len(req.Creations)))
 	errs := make([]error, len(req.Creations))
 	var add []acl.Rule

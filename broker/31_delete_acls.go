@@ -17,7 +17,7 @@ import (
 //   - The broker deletes the ACLs that each filter matches, and returns them.
 //
 // Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclControlManager.
-func (b *Broker) deleteACLs(ctx context.Context, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) error {
+func (b *core) deleteACLs(ctx context.Context, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) error {
 	whole := cmp.Or(b.administersACLs(ctx, acl.Alter), checkChanges(ctx, len(req.Filters)))
 	errs := make([]error, len(req.Filters))
 	var filters []acl.Filter

@@ -25,7 +25,7 @@ import (
 //
 // Versions: v1 source and synonyms (KIP-226); v3 type and documentation
 // (KIP-569); v4 flexible. Source: ConfigHelper.
-func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) error {
+func (b *core) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) error {
 	b.describeConfigsWith(ctx, req, resp, b.image().Topic)
 	return nil
 }
@@ -34,7 +34,7 @@ func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsR
 type topicLookup func(name string) (*cluster.Topic, bool)
 
 // describeConfigsWith is describeConfigs for the topics that lookup returns.
-func (b *Broker) describeConfigsWith(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse, lookup topicLookup) {
+func (b *core) describeConfigsWith(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse, lookup topicLookup) {
 	permissions := b.permissionsOf(ctx)
 	resp.Resources = budget.Map(ctx, req.Resources, func(requested kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource {
 		if err := permissions.RequireConfigs(acl.DescribeConfigs, requested.ResourceType, requested.ResourceName); err != nil {
@@ -64,7 +64,7 @@ func resourceResult(requested kmsg.DescribeConfigsRequestResource, err error) km
 }
 
 // describeResource returns the requested configs of a topic, a broker or a group.
-func (b *Broker) describeResource(requested kmsg.DescribeConfigsRequestResource, lookup topicLookup) ([]settings.Entry, error) {
+func (b *core) describeResource(requested kmsg.DescribeConfigsRequestResource, lookup topicLookup) ([]settings.Entry, error) {
 	only := settings.Filter{}
 	for _, name := range requested.ConfigNames {
 		only[name] = true
@@ -101,7 +101,7 @@ func (b *Broker) describeResource(requested kmsg.DescribeConfigsRequestResource,
 
 // checkThisNode returns INVALID_REQUEST unless name, the name of a broker resource, is this node's id. what and
 // otherwise are inserted into the message, because Kafka's wording differs between describing and altering.
-func (b *Broker) checkThisNode(name, what, otherwise string) error {
+func (b *core) checkThisNode(name, what, otherwise string) error {
 	if _, err := strconv.ParseInt(name, 10, 32); err != nil {
 		return kafkaerr.New(kerr.InvalidRequest, "%s id must be an integer, but it is: %s", what, name)
 	}

@@ -19,7 +19,7 @@ import (
 //   - The changes are in effect before the broker responds.
 //
 // Versions: v2 flexible. Source: ConfigAdminManager, ConfigurationControlManager.legacyAlterConfigs.
-func (b *Broker) alterConfigs(ctx context.Context, req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse) error {
+func (b *core) alterConfigs(ctx context.Context, req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse) error {
 	ctx, cancel := context.WithTimeout(ctx, alterConfigsTime)
 	defer cancel()
 	permissions := b.permissionsOf(ctx)
@@ -40,7 +40,7 @@ func (b *Broker) alterConfigs(ctx context.Context, req *kmsg.AlterConfigsRequest
 
 // replaceConfigs replaces all dynamic configs of target with those in r, and waits until this node has applied the
 // change. If validateOnly is set, nothing is changed.
-func (b *Broker) replaceConfigs(ctx context.Context, target cluster.Resource, r kmsg.AlterConfigsRequestResource, validateOnly bool) error {
+func (b *core) replaceConfigs(ctx context.Context, target cluster.Resource, r kmsg.AlterConfigsRequestResource, validateOnly bool) error {
 	values, change := make(map[string]string, len(r.Configs)), make(map[string]*string, len(r.Configs))
 	for _, c := range r.Configs {
 		if c.Value == nil {

@@ -21,7 +21,7 @@ import (
 //
 // Errors: LOG_DIR_NOT_FOUND for any other directory; REPLICA_NOT_AVAILABLE for a partition without a replica on this
 // broker. Source: ReplicaManager.alterReplicaLogDirs.
-func (b *Broker) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse) error {
+func (b *core) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse) error {
 	set := b.topics.load()
 	missing := b.permissionsOf(ctx).RequireCluster(acl.Alter)
 	own, err := filepath.Abs(set.settings.LogDirs[0])

@@ -21,7 +21,7 @@ import (
 //   - The size of the disk is not reported (-1, as before KIP-827).
 //
 // Versions: v2 flexible; v3 top-level error; v4 sizes of the volume (KIP-827); v5 cordoned folders (KIP-1066). Source: ReplicaManager.describeLogDirs.
-func (b *Broker) describeLogDirs(ctx context.Context, req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) error {
+func (b *core) describeLogDirs(ctx context.Context, req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) error {
 	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		resp.ErrorCode = protocol.Code(err) // versions below v3 have no such field, so their response is empty
 		return nil

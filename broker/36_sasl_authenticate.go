@@ -17,7 +17,7 @@ import (
 //   - After a failed login, the response is delayed and the connection is closed.
 //
 // Versions: v1 session lifetime (KIP-368); v2 flexible.
-func (b *Broker) saslAuthenticate(ctx context.Context, req *kmsg.SASLAuthenticateRequest, resp *kmsg.SASLAuthenticateResponse) error {
+func (b *core) saslAuthenticate(ctx context.Context, req *kmsg.SASLAuthenticateRequest, resp *kmsg.SASLAuthenticateResponse) error {
 	l := server.LoginFrom(ctx)
 	if l == nil || !l.ExpectsToken() {
 		return kafkaerr.New(kerr.IllegalSaslState, "SaslAuthenticate request received after successful authentication")

@@ -22,7 +22,7 @@ import (
 //
 // Versions: v2 flexible; v3 quota error (KIP-599). Source:
 // ReplicationControlManager.createPartitions.
-func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartitionsRequest, resp *kmsg.CreatePartitionsResponse) error {
+func (b *core) createPartitions(ctx context.Context, req *kmsg.CreatePartitionsRequest, resp *kmsg.CreatePartitionsResponse) error {
 	changing, waiting, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	named := countNames(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
@@ -64,7 +64,7 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 // checkAddedTotal limits the partitions that one request adds to existing topics. It leaves out those for which counts returns false.
 //
 // Errors: POLICY_VIOLATION.
-func (b *Broker) checkAddedTotal(topics []kmsg.CreatePartitionsRequestTopic, counts func(topic string) bool) error {
+func (b *core) checkAddedTotal(topics []kmsg.CreatePartitionsRequestTopic, counts func(topic string) bool) error {
 	var added int64
 	for _, t := range topics {
 		if topic, exists := b.image().Topic(t.Topic); exists && counts(t.Topic) {
@@ -79,7 +79,7 @@ func (b *Broker) checkAddedTotal(topics []kmsg.CreatePartitionsRequestTopic, cou
 }
 
 // growTopic adds the partitions that the element t of req requests to the metadata of topic, or only validates them.
-func (b *Broker) growTopic(
+func (b *core) growTopic(
 	ctx context.Context, req *kmsg.CreatePartitionsRequest, t kmsg.CreatePartitionsRequestTopic, topic *cluster.Topic, files *fileSurvey,
 ) error {
 	var assignments [][]int32 // nil lets the broker place the replicas; an empty list assigns too few

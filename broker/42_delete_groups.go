@@ -16,7 +16,7 @@ import (
 // deleteGroups deletes the requested groups that the client may delete. Each distinct name gets one result.
 //
 // Versions: v2 flexible; v3 error message.
-func (b *Broker) deleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) error {
+func (b *core) deleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) error {
 	p := b.permissionsOf(ctx)
 	seen := map[string]bool{}
 	req.Groups = slices.DeleteFunc(req.Groups, func(name string) bool {

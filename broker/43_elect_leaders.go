@@ -33,7 +33,7 @@ const (
 //
 // Versions: v1 type of the election, top-level error (KIP-460). Source:
 // ReplicationControlManager.electLeaders.
-func (b *Broker) electLeaders(ctx context.Context, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) error {
+func (b *core) electLeaders(ctx context.Context, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) error {
 	ctx, _, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	kind := req.ElectionType

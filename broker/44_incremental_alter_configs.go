@@ -22,7 +22,7 @@ import (
 //   - The changes are in effect before the broker responds.
 //
 // Versions: v1 flexible. Source: ConfigAdminManager, ConfigurationControlManager.
-func (b *Broker) incrementalAlterConfigs(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) error {
+func (b *core) incrementalAlterConfigs(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) error {
 	ctx, cancel := context.WithTimeout(ctx, alterConfigsTime)
 	defer cancel()
 	permissions := b.permissionsOf(ctx)
@@ -43,7 +43,7 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, req *kmsg.Incremen
 
 // alterResource applies incremental config operations to one topic, broker or group, and waits until this node has
 // applied the change. If validateOnly is set, nothing is changed.
-func (b *Broker) alterResource(
+func (b *core) alterResource(
 	ctx context.Context, target cluster.Resource, configs []kmsg.IncrementalAlterConfigsRequestResourceConfig, validateOnly bool,
 ) error {
 	ops, change := make([]cluster.ConfigOp, len(configs)), make(map[string]*string, len(configs))
@@ -78,7 +78,7 @@ func (b *Broker) alterResource(
 }
 
 // checkRequested returns an error if a request must not set values for target, although they would be valid as stored ones.
-func (b *Broker) checkRequested(target cluster.Resource, values map[string]string) error {
+func (b *core) checkRequested(target cluster.Resource, values map[string]string) error {
 	stored, _ := b.image().Configs(target)
 	return b.settings().CheckRequested(target, values, stored)
 }
@@ -89,7 +89,7 @@ func configResource(kind kmsg.ConfigResourceType, name string) cluster.Resource 
 
 // alterableResource returns the resource with the given kind and name, and an error unless the client may alter its
 // configs on this broker. named holds how often each resource occurs in the request; duplicates are rejected.
-func (b *Broker) alterableResource(
+func (b *core) alterableResource(
 	p *access.Permissions, kind kmsg.ConfigResourceType, name string, named map[cluster.Resource]int,
 ) (cluster.Resource, error) {
 	r := configResource(kind, name)

@@ -23,7 +23,7 @@ import (
 //
 // Versions: v1 may refuse another replication factor (KIP-860). Source:
 // ReplicationControlManager.alterPartitionReassignments.
-func (b *Broker) alterPartitionReassignments(ctx context.Context, req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse) error {
+func (b *core) alterPartitionReassignments(ctx context.Context, req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse) error {
 	changing, waiting, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
@@ -66,7 +66,7 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, req *kmsg.Alte
 }
 
 // awaitReassignments blocks until none of the given partitions is being reassigned, or ctx is done.
-func (b *Broker) awaitReassignments(ctx context.Context, partitions []cluster.Move) {
+func (b *core) awaitReassignments(ctx context.Context, partitions []cluster.Move) {
 	for {
 		changed := b.metadata.Changed()
 		image := b.image()

@@ -16,7 +16,7 @@ import (
 //     silently omitted.
 //
 // Source: KIP-455, ReplicationControlManager.listPartitionReassignments.
-func (b *Broker) listPartitionReassignments(ctx context.Context, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse) error {
+func (b *core) listPartitionReassignments(ctx context.Context, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse) error {
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
 	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = protocol.Code(err), protocol.Message(err)

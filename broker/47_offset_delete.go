@@ -15,7 +15,7 @@ import (
 // offsetDelete deletes a group's committed offsets for the requested partitions.
 //
 //   - Offsets can be deleted only for topics that no member subscribes to; others get GROUP_SUBSCRIBED_TO_TOPIC (KIP-496).
-func (b *Broker) offsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) error {
+func (b *core) offsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) error {
 	p := b.permissionsOf(ctx)
 	if err := p.Require(acl.Delete, acl.Group, req.Group); err != nil {
 		return err

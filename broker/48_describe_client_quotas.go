@@ -21,7 +21,7 @@ import (
 //   - A filter without components that is not strict matches all entities.
 //
 // Versions: v1 flexible. Source: org.apache.kafka.image.ClientQuotasImage.describe.
-func (b *Broker) describeClientQuotas(ctx context.Context, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) error {
+func (b *core) describeClientQuotas(ctx context.Context, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) error {
 	if err := b.permissionsOf(ctx).RequireCluster(acl.DescribeConfigs); err != nil {
 		return err
 	}

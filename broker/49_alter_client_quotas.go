@@ -21,7 +21,7 @@ import (
 //   - Each entity has its own result; valid entries are applied even if others are rejected.
 //
 // Versions: v1 flexible.
-func (b *Broker) alterClientQuotas(ctx context.Context, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuotasResponse) error {
+func (b *core) alterClientQuotas(ctx context.Context, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuotasResponse) error {
 	requested, err := quotaAlterations(req)
 	errs := make([]error, len(req.Entries))
 	err = cmp.Or(b.permissionsOf(ctx).RequireCluster(acl.AlterConfigs), checkChanges(ctx, len(req.Entries)), err)

@@ -22,7 +22,7 @@ var scramTypes = map[int8]string{1: auth.ScramSHA256, 2: auth.ScramSHA512}
 //   - The response has the mechanisms and iteration counts of the requested users, or of all users, but no salts or keys.
 //
 // Source: org.apache.kafka.image.ScramImage.describe.
-func (b *Broker) describeUserScramCredentials(ctx context.Context, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) error {
+func (b *core) describeUserScramCredentials(ctx context.Context, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) error {
 	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = protocol.Code(err), protocol.Message(err)
 		for range req.Users {

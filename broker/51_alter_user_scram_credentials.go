@@ -20,7 +20,7 @@ import (
 //   - A client can log in with the new credentials as soon as the broker has responded.
 //
 // Source: org.apache.kafka.controller.ScramControlManager.
-func (b *Broker) alterUserScramCredentials(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) error {
+func (b *core) alterUserScramCredentials(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) error {
 	users, alterations, refused := scramAlterations(req)
 	if err := cmp.Or(b.permissionsOf(ctx).RequireCluster(acl.Alter), checkChanges(ctx, len(users))); err != nil {
 		for _, user := range users {
@@ -94,8 +94,8 @@ func scramAlterations(req *kmsg.AlterUserSCRAMCredentialsRequest) (users []strin
 	return users, kept, refused
 }
 
-// SetPassword sets a user's password for SCRAM-SHA-256 and SCRAM-SHA-512, creating the user if necessary.
-func (b *Broker) SetPassword(ctx context.Context, user, password string) error {
+// SetPassword implements [Broker.SetPassword].
+func (b *core) SetPassword(ctx context.Context, user, password string) error {
 	var change []cluster.ScramAlteration
 	for number := int8(1); number <= int8(len(scramTypes)); number++ {
 		one, err := hashedPassword(scramTypes[number], user, password, auth.DefaultIterations)
@@ -108,16 +108,15 @@ func (b *Broker) SetPassword(ctx context.Context, user, password string) error {
 }
 
 // storeCredentials sets SCRAM credentials. While the cluster has no working controller, it retries for about a minute.
-func (b *Broker) storeCredentials(ctx context.Context, change ...cluster.ScramAlteration) error {
+func (b *core) storeCredentials(ctx context.Context, change ...cluster.ScramAlteration) error {
 	return b.retryChange(ctx, func() error {
 		_, err := b.metadata.AlterScram(ctx, change) // setting a credential has no error of its own
 		return err
 	})
 }
 
-// AddUser creates a user's credential for one SCRAM mechanism. It does nothing if the user already has a credential for
-// that mechanism.
-func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, iterations int32) error {
+// AddUser implements [Broker.AddUser].
+func (b *core) AddUser(ctx context.Context, mechanism, user, password string, iterations int32) error {
 	if _, exists := b.endpoints.ScramUser(mechanism, user); exists {
 		return nil
 	}
@@ -128,9 +127,8 @@ func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, 
 	return err
 }
 
-// AddHashedUser creates a user's credential for one SCRAM mechanism from a salted password and its salt. It does
-// nothing if the user already has a credential for that mechanism.
-func (b *Broker) AddHashedUser(ctx context.Context, mechanism, user string, salt, salted []byte, iterations int32) error {
+// AddHashedUser implements [Broker.AddHashedUser].
+func (b *core) AddHashedUser(ctx context.Context, mechanism, user string, salt, salted []byte, iterations int32) error {
 	if _, exists := b.endpoints.ScramUser(mechanism, user); exists {
 		return nil
 	}

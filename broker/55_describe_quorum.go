@@ -32,7 +32,7 @@ type quorumMember struct {
 
 // localQuorum returns the state of the metadata's Raft group. Leader is -1 unless this node leads the group
 // and is in contact with a majority. An idle leader notices the loss of its majority only much later.
-func (b *Broker) localQuorum() quorumState {
+func (b *core) localQuorum() quorumState {
 	group := b.metadata.Group()
 	l := group.Leadership()
 	if voters := group.Voters(); !l.Ready || len(b.member.Heard(voters)) <= len(voters)/2 {
@@ -55,7 +55,7 @@ func (b *Broker) localQuorum() quorumState {
 // quorum returns the state of the metadata's Raft group from its leader, which may be another node.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER if there is no leader or it does not respond.
-func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
+func (b *core) quorum(ctx context.Context) (quorumState, error) {
 	leader := b.metadata.Leader()
 	state := quorumState{Leader: -1}
 	var err error
@@ -85,7 +85,7 @@ func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 //   - Nodes have no directory id: a node that lost its disk is identified by its node id alone.
 //
 // Versions: v1 times of each replica (KIP-836); v2 directory ids, nodes and messages (KIP-853).
-func (b *Broker) describeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) error {
+func (b *core) describeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) error {
 	if err := b.permissionsOf(ctx).RequireCluster(acl.Describe); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (s quorumState) describe(p *kmsg.DescribeQuorumResponseTopicPartition) {
 }
 
 // quorumNodes returns the voters of s with their controller listeners. A single broker has no such listener.
-func (b *Broker) quorumNodes(s quorumState) []kmsg.DescribeQuorumResponseNode {
+func (b *core) quorumNodes(s quorumState) []kmsg.DescribeQuorumResponseNode {
 	var nodes []kmsg.DescribeQuorumResponseNode
 	image := b.image()
 	for _, m := range s.Members {

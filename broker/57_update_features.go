@@ -18,7 +18,7 @@ import (
 //   - share.version is raised to 2 only if all brokers run and support it.
 //
 // Versions: v1 upgrade type and validate only; v2 no result of each (KIP-1022).
-func (b *Broker) updateFeatures(ctx context.Context, req *kmsg.UpdateFeaturesRequest, resp *kmsg.UpdateFeaturesResponse) error {
+func (b *core) updateFeatures(ctx context.Context, req *kmsg.UpdateFeaturesRequest, resp *kmsg.UpdateFeaturesResponse) error {
 	if err := b.permissionsOf(ctx).RequireCluster(acl.Alter); err != nil {
 		return err
 	}

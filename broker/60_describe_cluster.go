@@ -27,7 +27,7 @@ const operationsOmitted = math.MinInt32
 //   - Requests for controller endpoints are rejected, as Kafka's brokers do.
 //
 // Versions: v1 endpoint type (KIP-919); v2 fenced brokers (KIP-1073).
-func (b *Broker) describeCluster(ctx context.Context, req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) error {
+func (b *core) describeCluster(ctx context.Context, req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) error {
 	resp.EndpointType = req.EndpointType
 	resp.ClusterAuthorizedOperations = operationsOmitted
 	if req.IncludeClusterAuthorizedOperations {

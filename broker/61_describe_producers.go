@@ -19,7 +19,7 @@ import (
 //   - The response has the state that the partition's leader keeps for each producer: epoch, last sequence and the
 //     first offset of its open transaction, if any (KIP-664).
 //   - With oncelog's tagged field, it also has this broker's history of fetches.
-func (b *Broker) describeProducers(ctx context.Context, req *kmsg.DescribeProducersRequest, resp *kmsg.DescribeProducersResponse) error {
+func (b *core) describeProducers(ctx context.Context, req *kmsg.DescribeProducersRequest, resp *kmsg.DescribeProducersResponse) error {
 	permissions := b.permissionsOf(ctx)
 	resp.Topics = budget.Map(ctx, req.Topics, func(t kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
 		if err := cmp.Or(permissions.Require(acl.Read, acl.Topic, t.Topic), cluster.CheckTopicName(t.Topic)); err != nil {
@@ -36,7 +36,7 @@ func (b *Broker) describeProducers(ctx context.Context, req *kmsg.DescribeProduc
 
 type producersOfPartition = kmsg.DescribeProducersResponseTopicPartition
 
-func (b *Broker) producersOf(topic string, partition int32) producersOfPartition {
+func (b *core) producersOf(topic string, partition int32) producersOfPartition {
 	p, err := b.ledByName(topic, partition, -1)
 	result := producersResult(partition, err)
 	if err == nil {

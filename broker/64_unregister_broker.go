@@ -16,16 +16,14 @@ import (
 //     restarted, it joins as a new broker.
 //   - A broker that holds replicas is rejected with INVALID_REQUEST. Kafka would remove it and leave the partitions
 //     short of a replica.
-func (b *Broker) unregisterBroker(ctx context.Context, req *kmsg.UnregisterBrokerRequest, _ *kmsg.UnregisterBrokerResponse) error {
+func (b *core) unregisterBroker(ctx context.Context, req *kmsg.UnregisterBrokerRequest, _ *kmsg.UnregisterBrokerResponse) error {
 	if err := b.permissionsOf(ctx).RequireCluster(acl.Alter); err != nil {
 		return err
 	}
 	return b.Unregister(ctx, req.BrokerID)
 }
 
-// Unregister removes the broker with the given node id from the cluster. That broker must hold no replicas.
-//
-// Errors: BROKER_ID_NOT_REGISTERED, INVALID_REQUEST, NOT_CONTROLLER.
-func (b *Broker) Unregister(ctx context.Context, node int32) error {
+// Unregister implements [Broker.Unregister].
+func (b *core) Unregister(ctx context.Context, node int32) error {
 	return b.metadata.UnregisterBroker(ctx, node)
 }

@@ -17,7 +17,7 @@ import (
 //
 //   - The response has the coordinator's state for each transactional id (KIP-664).
 //   - A transaction whose markers are being written still shows its partitions.
-func (b *Broker) describeTransactions(ctx context.Context, req *kmsg.DescribeTransactionsRequest, resp *kmsg.DescribeTransactionsResponse) error {
+func (b *core) describeTransactions(ctx context.Context, req *kmsg.DescribeTransactionsRequest, resp *kmsg.DescribeTransactionsResponse) error {
 	permissions := b.permissionsOf(ctx)
 	resp.TransactionStates = budget.Map(ctx, req.TransactionalIDs, func(id string) transactionState {
 		return b.describeTransaction(ctx, permissions, id)
@@ -34,7 +34,7 @@ func transactionResult(id string, err error) transactionState {
 	return result
 }
 
-func (b *Broker) describeTransaction(ctx context.Context, permissions *access.Permissions, id string) transactionState {
+func (b *core) describeTransaction(ctx context.Context, permissions *access.Permissions, id string) transactionState {
 	var t txn.Transaction
 	err := permissions.Require(acl.Describe, acl.TransactionalID, id)
 	if err == nil {

@@ -17,7 +17,7 @@ import (
 //   - While one of its coordinator partitions is loading: COORDINATOR_LOAD_IN_PROGRESS.
 //
 // Versions: v1 duration filter (KIP-994); v2 transactional id pattern (KIP-1152).
-func (b *Broker) listTransactions(ctx context.Context, req *kmsg.ListTransactionsRequest, resp *kmsg.ListTransactionsResponse) error {
+func (b *core) listTransactions(ctx context.Context, req *kmsg.ListTransactionsRequest, resp *kmsg.ListTransactionsResponse) error {
 	filter := txn.ListRequest{ProducerIDs: req.ProducerIDFilters, States: req.StateFilters, Duration: -1}
 	filter.Pattern = protocol.ValueOr(req.TransactionalIDPattern, "")
 	if req.Version >= 1 && req.DurationFilterMillis >= 0 {

@@ -20,7 +20,7 @@ import (
 //   - UNSUPPORTED_VERSION while the protocol is off.
 //
 // Versions: v1 regular expressions, and member ids made by the client (KIP-848, KIP-1082).
-func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.ConsumerGroupHeartbeatResponse) error {
+func (b *core) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.ConsumerGroupHeartbeatResponse) error {
 	if err := b.requireConsumerProtocol(); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 }
 
 // requireConsumerProtocol returns UNSUPPORTED_VERSION if the feature group.version or the broker's settings turn KIP-848 off.
-func (b *Broker) requireConsumerProtocol() error {
+func (b *core) requireConsumerProtocol() error {
 	if b.image().Feature(cluster.GroupVersion) < 1 || !b.settings().AllowsConsumerProtocol() {
 		return kerr.UnsupportedVersion
 	}

@@ -18,7 +18,7 @@ import (
 //   - While that protocol is off, each group gets UNSUPPORTED_VERSION. Clients then use DescribeGroups.
 //
 // Versions: v1 the protocol of each member (KIP-1099).
-func (b *Broker) consumerGroupDescribe(ctx context.Context, req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) error {
+func (b *core) consumerGroupDescribe(ctx context.Context, req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) error {
 	if err := b.requireConsumerProtocol(); err != nil {
 		for _, name := range req.Groups {
 			resp.Groups = append(resp.Groups, refusedDescription(name, err))

@@ -29,7 +29,7 @@ var listedResources = []int8{
 //
 // Errors: UNSUPPORTED_VERSION for an unknown type. Versions: v1 types
 // (KIP-1142). Source: KafkaApis.handleListConfigResources.
-func (b *Broker) listConfigResources(ctx context.Context, req *kmsg.ListConfigResourcesRequest, resp *kmsg.ListConfigResourcesResponse) error {
+func (b *core) listConfigResources(ctx context.Context, req *kmsg.ListConfigResourcesRequest, resp *kmsg.ListConfigResourcesResponse) error {
 	if err := b.permissionsOf(ctx).RequireCluster(acl.DescribeConfigs); err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (b *Broker) listConfigResources(ctx context.Context, req *kmsg.ListConfigRe
 }
 
 // configResources returns the names of all config resources of one type.
-func (b *Broker) configResources(of kmsg.ConfigResourceType) (names []string) {
+func (b *core) configResources(of kmsg.ConfigResourceType) (names []string) {
 	switch of {
 	case kmsg.ConfigResourceTypeTopic:
 		for _, t := range b.image().Topics() {

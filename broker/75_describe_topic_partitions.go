@@ -28,7 +28,7 @@ import (
 //
 // Errors: INVALID_REQUEST for each requested topic, if the cursor has a negative partition or names none of these
 // topics. Source: DescribeTopicPartitionsRequestHandler.
-func (b *Broker) describeTopicPartitions(ctx context.Context, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse) error {
+func (b *core) describeTopicPartitions(ctx context.Context, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse) error {
 	set := b.topics.load()
 	names, first, err := topicsFrom(req, set)
 	if err != nil { // the response has no top-level error code
@@ -115,7 +115,7 @@ func noSuchTopic(permissions *access.Permissions, name string) kmsg.DescribeTopi
 
 // describePartitions returns the response entry for up to count partitions of t, starting at first. next is the first
 // partition that it did not include.
-func (b *Broker) describePartitions(
+func (b *core) describePartitions(
 	ctx context.Context, permissions *access.Permissions, t *topic, first, count int,
 ) (result kmsg.DescribeTopicPartitionsResponseTopic, next int) {
 	result = kmsg.NewDescribeTopicPartitionsResponseTopic()

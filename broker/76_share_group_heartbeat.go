@@ -18,7 +18,7 @@ import (
 //   - UNSUPPORTED_VERSION until share.version 1 is finalized.
 //
 // Versions: v1 is the first stable one (KIP-932).
-func (b *Broker) shareGroupHeartbeat(
+func (b *core) shareGroupHeartbeat(
 	ctx context.Context, req *kmsg.ShareGroupHeartbeatRequest, resp *kmsg.ShareGroupHeartbeatResponse,
 ) error {
 	p := b.permissionsOf(ctx)

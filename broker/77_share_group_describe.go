@@ -18,7 +18,7 @@ import (
 // the client may not describe the group or one of its assigned topics.
 //
 // Versions: v1 is the first stable one (KIP-932).
-func (b *Broker) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse) error {
+func (b *core) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse) error {
 	if err := b.requireShareGroups(); err != nil {
 		for _, name := range req.GroupIDs {
 			resp.Groups = append(resp.Groups, refusedShareDescription(name, err))

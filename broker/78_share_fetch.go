@@ -42,7 +42,7 @@ type shareItem struct {
 
 // A shareFetchReply is the response to a ShareFetch. share_fetch_acquire.go fills it, and share_fetch_encode.go encodes it.
 type shareFetchReply struct {
-	b        *Broker
+	b        *core
 	request  *protocol.Request
 	version  int16
 	fetch    share.Fetch
@@ -79,7 +79,7 @@ func resetShareFetchRequest(r *kmsg.ShareFetchRequest) {
 //   - Records come first from the partition that has delivered none for the longest time.
 //
 // Versions: v2 acquires by record (KIP-1206) and renews locks (KIP-1222). v0 was that of a preview.
-func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (protocol.Reply, error) {
+func (b *core) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (protocol.Reply, error) {
 	permissions := b.permissionsOf(ctx)
 	group, member, err := b.shareMember(permissions, req.GroupID, req.MemberID)
 	if err != nil {
@@ -171,7 +171,7 @@ const spareSessionPartitions = 1000
 // updateSession adds the request's partitions to the share session and removes its forgotten ones.
 //
 // Errors: INVALID_REQUEST if the session grows past its limit.
-func (b *Broker) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) error {
+func (b *core) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) error {
 	before := len(s.Partitions)
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -198,7 +198,7 @@ func (b *Broker) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) er
 }
 
 // init initializes the reply with the request's limits and acquire mode, the member, and the group's settings s.
-func (r *shareFetchReply) init(ctx context.Context, b *Broker, req *kmsg.ShareFetchRequest, member string, s share.Settings) {
+func (r *shareFetchReply) init(ctx context.Context, b *core, req *kmsg.ShareFetchRequest, member string, s share.Settings) {
 	r.b, r.request = b, protocol.RequestFrom(ctx)
 	r.version = req.Version
 	r.maxBytes = b.server.Quotas().ConsumerWindow(r.request, int(min(max(req.MaxBytes, 0), b.settings().FetchMaxBytes)))

@@ -19,7 +19,7 @@ import (
 //   - Epoch -1 ends the share session, which releases the member's records to other members.
 //
 // Versions: v2 renews locks (KIP-1222). v0 was that of a preview.
-func (b *Broker) shareAcknowledge(ctx context.Context, req *kmsg.ShareAcknowledgeRequest, resp *kmsg.ShareAcknowledgeResponse) error {
+func (b *core) shareAcknowledge(ctx context.Context, req *kmsg.ShareAcknowledgeRequest, resp *kmsg.ShareAcknowledgeResponse) error {
 	permissions := b.permissionsOf(ctx)
 	group, member, err := b.shareMember(permissions, req.GroupID, req.MemberID)
 	if err != nil {
@@ -57,7 +57,7 @@ func (b *Broker) shareAcknowledge(ctx context.Context, req *kmsg.ShareAcknowledg
 
 // addAcknowledgeResults adds each partition's result to resp. For leadership errors it also adds the current leader and
 // its endpoint.
-func (b *Broker) addAcknowledgeResults(ctx context.Context, resp *kmsg.ShareAcknowledgeResponse, all []shareAck) {
+func (b *core) addAcknowledgeResults(ctx context.Context, resp *kmsg.ShareAcknowledgeResponse, all []shareAck) {
 	hints := encoder{}
 	for i := range all {
 		a := &all[i]

@@ -34,7 +34,7 @@ type (
 //   - A listing of all topics omits those that the client may not describe.
 //
 // Versions: v1 lag (KIP-1226).
-func (b *Broker) describeShareGroupOffsets(
+func (b *core) describeShareGroupOffsets(
 	ctx context.Context, req *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
 ) error {
 	p := b.permissionsOf(ctx)
@@ -57,7 +57,7 @@ func (b *Broker) describeShareGroupOffsets(
 
 // fillShareOffsets looks up the start offset and lag of every partition listed in resp. That is slow, so the memory
 // budget must have accepted the list first.
-func (b *Broker) fillShareOffsets(
+func (b *core) fillShareOffsets(
 	ctx context.Context, req *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
 ) error {
 	const step = 1000 // partitions
@@ -91,7 +91,7 @@ func shareOffsetsResult(requested kmsg.DescribeShareGroupOffsetsRequestGroup, er
 // topics get an authorization error.
 //
 // Errors: those of SharePartitions.
-func (b *Broker) listSharePartitions(
+func (b *core) listSharePartitions(
 	ctx context.Context, p *access.Permissions, requested *kmsg.DescribeShareGroupOffsetsRequestGroup, result *shareOffsetsOfGroup,
 ) error {
 	topics := requested.Topics
@@ -121,7 +121,7 @@ func (b *Broker) listSharePartitions(
 
 // describableTopics groups partitions by topic in the form of a request, omitting topics that do not exist or that the
 // client may not describe.
-func (b *Broker) describableTopics(
+func (b *core) describableTopics(
 	p *access.Permissions, partitions []consumer.Partition,
 ) (topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
 	for _, one := range partitions { // sorted by topic
@@ -141,7 +141,7 @@ func (b *Broker) describableTopics(
 // findShareOffsets fills in the group's start offset and lag for the given partitions of t. If the share coordinator
 // does not respond, the start offset stays -1, as in Kafka. withDone adds the ranges of finished records after the
 // start offset, for package await.
-func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, partitions []shareOffsetsOfPartition, withDone bool) {
+func (b *core) findShareOffsets(ctx context.Context, group string, t *topic, partitions []shareOffsetsOfPartition, withDone bool) {
 	indexes := make([]int, len(partitions))
 	for i := range partitions {
 		indexes[i] = i
@@ -187,7 +187,7 @@ func doneRanges(batches []delivery.Batch) (done []fetching.Range) {
 // endOffset returns the high watermark of a partition from its leader, which may be another node.
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NETWORK_EXCEPTION.
-func (b *Broker) endOffset(ctx context.Context, t *topic, partition int32) (int64, error) {
+func (b *core) endOffset(ctx context.Context, t *topic, partition int32) (int64, error) {
 	if !t.has(partition) {
 		return 0, errUnknownTopic
 	}

@@ -15,7 +15,7 @@ import (
 // alterShareGroupOffsets sets a share group's start offsets for the requested partitions.
 //
 //   - The group must have no members. If it does not exist, it is created.
-func (b *Broker) alterShareGroupOffsets(
+func (b *core) alterShareGroupOffsets(
 	ctx context.Context, req *kmsg.AlterShareGroupOffsetsRequest, resp *kmsg.AlterShareGroupOffsetsResponse,
 ) error {
 	if err := b.requireShareGroups(); err != nil {

@@ -15,7 +15,7 @@ import (
 // deleteShareGroupOffsets deletes a share group's offsets for the requested topics.
 //
 //   - The group must have no members, and offsets are deleted for whole topics.
-func (b *Broker) deleteShareGroupOffsets(
+func (b *core) deleteShareGroupOffsets(
 	ctx context.Context, req *kmsg.DeleteShareGroupOffsetsRequest, resp *kmsg.DeleteShareGroupOffsetsResponse,
 ) error {
 	if err := b.requireShareGroups(); err != nil {

@@ -15,13 +15,13 @@ import (
 
 // addressFor returns the address at which the client of the request in ctx should dial node. That is the entry of
 // advertised.listeners for the client's listener or, by default, the address that the client itself dialed.
-func (b *Broker) addressFor(ctx context.Context, node *cluster.Broker) (host string, port int32) {
+func (b *core) addressFor(ctx context.Context, node *cluster.Broker) (host string, port int32) {
 	return b.addressOn(protocol.RequestFrom(ctx).Conn, node)
 }
 
 // addressOn returns the address at which the client of conn should dial node: the one that node advertises for the
 // client's listener, or else for its first listener. conn may be nil.
-func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host string, port int32) {
+func (b *core) addressOn(conn *protocol.Conn, node *cluster.Broker) (host string, port int32) {
 	if conn != nil && node.ID == b.nodeID() {
 		return b.ownAddress(conn)
 	}
@@ -39,7 +39,7 @@ func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host stri
 }
 
 // ownAddress returns the address that this broker advertises for itself to the client of conn.
-func (b *Broker) ownAddress(conn *protocol.Conn) (host string, port int32) {
+func (b *core) ownAddress(conn *protocol.Conn) (host string, port int32) {
 	advertised := b.plan.Advertised[conn.Listener]
 	if advertised.Host != "" {
 		return advertised.Host, int32(advertised.Port)
@@ -59,7 +59,7 @@ func (b *Broker) ownAddress(conn *protocol.Conn) (host string, port int32) {
 }
 
 // certifiedHost returns the host that the named listener advertises in place of host; see certname.Advertised.
-func (b *Broker) certifiedHost(listener, host string) string {
+func (b *core) certifiedHost(listener, host string) string {
 	at := slices.IndexFunc(b.plan.Listen, func(l settings.Listener) bool { return l.Name == listener })
 	if at < 0 {
 		return host
@@ -68,18 +68,18 @@ func (b *Broker) certifiedHost(listener, host string) string {
 }
 
 // override returns host and port, replaced by Config.AdvertisedHost and AdvertisedPort where those are set.
-func (b *Broker) override(host string, port int32) (string, int32) {
+func (b *core) override(host string, port int32) (string, int32) {
 	return cmp.Or(b.cfg.AdvertisedHost, host), cmp.Or(b.cfg.AdvertisedPort, port)
 }
 
 // isWildcardListener reports whether the named listener is bound to all interfaces, of both IPv4 and IPv6.
-func (b *Broker) isWildcardListener(name string) bool {
+func (b *core) isWildcardListener(name string) bool {
 	return slices.ContainsFunc(b.plan.Listen, func(l settings.Listener) bool { return l.Name == name && (l.Host == "" || l.Host == "::") })
 }
 
 // registeredAddress returns the address that this broker registers in the cluster metadata for the listener on, which
 // is bound to bound. Other nodes advertise it to their clients.
-func (b *Broker) registeredAddress(on settings.Listener, bound net.Addr) (host string, port int32) {
+func (b *core) registeredAddress(on settings.Listener, bound net.Addr) (host string, port int32) {
 	advertised := b.plan.Advertised[on.Name]
 	if advertised.Host != "" {
 		return advertised.Host, int32(advertised.Port)

@@ -35,7 +35,7 @@ func TestOwnAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := &Broker{cfg: c.config, plan: plan}
+		b := &core{cfg: c.config, plan: plan}
 		host, port := b.ownAddress(&protocol.Conn{Listener: "PLAINTEXT", Local: local, Remote: &net.TCPAddr{IP: net.IPv4(172, 17, 0, 1), Port: 40000}})
 		if got := net.JoinHostPort(host, nodeName(port)); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)

@@ -29,7 +29,7 @@ func TestProduceAllocates(t *testing.T) {
 	t.Run("events are kept", func(t *testing.T) { produceAllocates(t, onDiskWithEvents(t, 100)) })
 }
 
-func produceAllocates(t *testing.T, b *Broker) {
+func produceAllocates(t *testing.T, b *core) {
 	p := newProducer(t, b, record.NoProducer(), 1<<10, nil)
 	whole := allocations(t, func() { p.produce(t) })
 	p.check(t)

@@ -10,7 +10,7 @@ import (
 
 // apis returns the table of all supported APIs with their lowest and highest versions. ApiVersions, the dispatcher,
 // docs/reference/apis.md and the sweep test all derive from it.
-func (b *Broker) apis() []protocol.API {
+func (b *core) apis() []protocol.API {
 	return []protocol.API{
 		protocol.OnReply(0, 13, resetProduceRequest, b.produce), // v0-2 are advertised but not served (KAFKA-18659)
 		protocol.OnReply(4, 18, resetFetchRequest, b.fetch),
@@ -78,7 +78,7 @@ func (b *Broker) apis() []protocol.API {
 }
 
 // newTable builds the dispatch table of API handlers, with versions capped by Config.APIMax.
-func (b *Broker) newTable() (*protocol.Table, error) {
+func (b *core) newTable() (*protocol.Table, error) {
 	apis, answered := b.apis(), b.emitRequest
 	if b.strict != nil {
 		b.strict.wrap(apis)

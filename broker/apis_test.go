@@ -23,19 +23,19 @@ var golden = flag.Bool("golden", false, "rewrite the golden files")
 
 // open starts a broker on an in-memory disk and network, with the given settings and one partition for the offsets and
 // transaction topics. The broker is closed when the test ends.
-func open(t testing.TB, static map[string]string) (*Broker, *memnet.Network) {
+func open(t testing.TB, static map[string]string) (*core, *memnet.Network) {
 	t.Helper()
 	return openOn(t, vfs.NewMem(), static)
 }
 
 // openOn starts a broker on disk and a new in-memory network, with the given settings and one partition for the offsets
 // and transaction topics. The broker is closed when the test ends.
-func openOn(t testing.TB, disk vfs.FS, static map[string]string) (*Broker, *memnet.Network) {
+func openOn(t testing.TB, disk vfs.FS, static map[string]string) (*core, *memnet.Network) {
 	t.Helper()
 	network := memnet.New()
 	all := map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"}
 	maps.Copy(all, static)
-	b, err := Open(t.Context(), Config{Properties: all, FS: disk, Listen: network.Listen, Dial: network.Dial})
+	b, err := openCore(t.Context(), Config{Properties: all, FS: disk, Listen: network.Listen, Dial: network.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

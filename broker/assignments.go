@@ -10,7 +10,7 @@ import (
 
 // noteAssignment records the partitions that a member gets, for the fetch history and for resets. It calls decode only if
 // one of them needs the partitions.
-func (b *Broker) noteAssignment(ctx context.Context, group, member string, arrived fetching.Stamp, decode func() []fetching.Partition) {
+func (b *core) noteAssignment(ctx context.Context, group, member string, arrived fetching.Stamp, decode func() []fetching.Partition) {
 	g, hasHistory := b.groupRecorder(ctx, group, member)
 	if !hasHistory && !b.ResetAllowed() {
 		return
@@ -39,7 +39,7 @@ func classicPartitions(encoded []byte) (partitions []fetching.Partition) {
 }
 
 // consumerPartitions returns the partitions in the assignment of a KIP-848 group, without those of deleted topics.
-func (b *Broker) consumerPartitions(assignment *kmsg.ConsumerGroupHeartbeatResponseAssignment) (partitions []fetching.Partition) {
+func (b *core) consumerPartitions(assignment *kmsg.ConsumerGroupHeartbeatResponseAssignment) (partitions []fetching.Partition) {
 	for _, t := range assignment.Topics {
 		if topic, exists := b.image().TopicByID(t.TopicID); exists {
 			for _, index := range t.Partitions {

@@ -18,8 +18,8 @@ import (
 // is elected in time. Otherwise each API returns its own error. The test prevents an election by failing the syncs of
 // votes, briefly or for long.
 func TestRequestsWaitForALeader(t *testing.T) {
-	listing := func(version int16) func(*testing.T, *Broker, *topic) int16 {
-		return func(t *testing.T, b *Broker, _ *topic) int16 {
+	listing := func(version int16) func(*testing.T, *core, *topic) int16 {
+		return func(t *testing.T, b *core, _ *topic) int16 {
 			r := kmsg.NewPtrListOffsetsRequest()
 			rt, rp := kmsg.NewListOffsetsRequestTopic(), kmsg.NewListOffsetsRequestTopicPartition()
 			rp.Timestamp = latest
@@ -29,13 +29,13 @@ func TestRequestsWaitForALeader(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		ask  func(*testing.T, *Broker, *topic) int16
+		ask  func(*testing.T, *core, *topic) int16
 		late int16 // the error code after 500 ms
 	}{
-		"Produce": {func(t *testing.T, b *Broker, _ *topic) int16 {
+		"Produce": {func(t *testing.T, b *core, _ *topic) int16 {
 			return put(t, b, "t", 0, batchOf(record.NoProducer(), "a"), nil).ErrorCode
 		}, kerr.KafkaStorageError.Code},
-		"Fetch": {func(t *testing.T, b *Broker, topic *topic) int16 {
+		"Fetch": {func(t *testing.T, b *core, topic *topic) int16 {
 			r := getting(12, topic, 0)
 			r.MaxWaitMillis = 2000
 			r.MinBytes = 0
@@ -96,10 +96,10 @@ var unknownDirs = vfs.Rule{Op: vfs.OpStat, Pattern: "*-*", Error: vfs.EIO}
 
 // withoutLeader starts a broker with a topic whose partition gets a leader only after the duration back, when the disk
 // can store votes again.
-func withoutLeader(t *testing.T, back time.Duration) (*Broker, *topic) {
+func withoutLeader(t *testing.T, back time.Duration) (*core, *topic) {
 	t.Helper()
 	disk, network := vfs.NewErr(vfs.NewMem()), memnet.New()
-	b, err := Open(t.Context(), Config{FS: disk, Listen: network.Listen, Dial: network.Dial})
+	b, err := openCore(t.Context(), Config{FS: disk, Listen: network.Listen, Dial: network.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func (l *wireListener) Accept() (net.Conn, error) {
 
 func (*wireListener) Close() error { return nil }
 
-func newWire(tb testing.TB, b *Broker) *wire {
+func newWire(tb testing.TB, b *core) *wire {
 	w := &wire{requests: make(chan []byte), idle: make(chan struct{})}
 	b.server.Serve(&wireListener{next: w}, b.endpoints.At(0))
 	<-w.idle
@@ -126,11 +126,11 @@ func noError(tb testing.TB, code int16) {
 }
 
 // onDisk returns a broker whose log is on the real disk, as in production.
-func onDisk(tb testing.TB) *Broker { return onDiskWithEvents(tb, 0) }
+func onDisk(tb testing.TB) *core { return onDiskWithEvents(tb, 0) }
 
 // onDiskWithEvents returns a broker whose log is on the real disk, and which keeps the given number of recent events
 // (oncelog.events).
-func onDiskWithEvents(tb testing.TB, events int) *Broker {
+func onDiskWithEvents(tb testing.TB, events int) *core {
 	b, _ := openOn(tb, vfs.OS, map[string]string{"log.dirs": tb.TempDir(), "oncelog.events": strconv.Itoa(events)})
 	return b
 }
@@ -152,7 +152,7 @@ const (
 	sequenceAt = 53
 )
 
-func newProducer(tb testing.TB, b *Broker, options record.BuilderOptions, size int, txid *string) *producer {
+func newProducer(tb testing.TB, b *core, options record.BuilderOptions, size int, txid *string) *producer {
 	t := withTopic(tb, b, "t", 1)
 	batch := batchOf(options, strings.Repeat("x", size))
 	r := kmsg.NewPtrProduceRequest()
@@ -186,7 +186,7 @@ func (p *producer) check(tb testing.TB) {
 }
 
 // producerID requests a producer id from the broker, and returns batch options with it.
-func producerID(tb testing.TB, b *Broker, txid *string) record.BuilderOptions {
+func producerID(tb testing.TB, b *core, txid *string) record.BuilderOptions {
 	r := kmsg.NewPtrInitProducerIDRequest()
 	r.Version, r.TransactionalID, r.TransactionTimeoutMillis = 5, txid, 600_000
 	got := ask(tb, b, r, kmsg.NewPtrInitProducerIDResponse())
@@ -242,7 +242,7 @@ const fetchVersion = 17
 
 // newFetcher produces the given number of batches, each with a value of size bytes, and opens a fetch session that
 // reads them from offset 0, or from the log end if size is 0.
-func newFetcher(tb testing.TB, b *Broker, batches, size int, isolation int8) *fetcher {
+func newFetcher(tb testing.TB, b *core, batches, size int, isolation int8) *fetcher {
 	p := newProducer(tb, b, record.NoProducer(), size, nil)
 	for range batches {
 		p.produce(tb)

@@ -44,13 +44,13 @@ const (
 	lockName = ".lock"
 )
 
-// A Broker is one running Kafka broker.
+// A core has the parts of one running broker. Other packages use it through a Broker.
 //
 // Requests run in the goroutines of their connections, and topics.run applies changes of the metadata. The components
 // have goroutines of their own, which Close stops.
 //
-// Open sets the fields, and they are not assigned again. Each component synchronizes its own state.
-type Broker struct {
+// openCore sets the fields, and they are not assigned again. Each component synchronizes its own state.
+type core struct {
 	cfg     Config
 	plan    settings.Plan
 	logger  *slog.Logger
@@ -97,7 +97,7 @@ type Broker struct {
 type lifecycle struct {
 	serving   chan struct{}                 // closed once the broker can serve calls of other nodes
 	following atomic.Bool                   // new topics are opened as they appear in the metadata
-	server    atomic.Pointer[server.Server] // Broker.server, for calls of other nodes that can arrive before it is set
+	server    atomic.Pointer[server.Server] // core.server, for calls of other nodes that can arrive before it is set
 	cancel    context.CancelFunc            // stops tasks
 	tasks     sync.WaitGroup
 	closed    chan struct{} // closed by the first Close
@@ -106,12 +106,9 @@ type lifecycle struct {
 	allowElections func() // lets this broker become the leader of partitions; called once it has registered
 }
 
-// Open starts a broker and returns once it is listening. ctx limits only the startup.
-//
-// Errors: ErrConfig for invalid settings, which are reported together; a data directory that another process has locked
-// or that a newer release wrote; a listener that cannot be opened.
-func Open(ctx context.Context, cfg Config) (*Broker, error) {
-	b := &Broker{
+// openCore implements [Open].
+func openCore(ctx context.Context, cfg Config) (*core, error) {
+	b := &core{
 		cfg:            cfg.WithDefaults(),
 		life:           lifecycle{serving: make(chan struct{}), closed: make(chan struct{}), closing: iomutex.New()},
 		clock:          appliedClock{mu: iomutex.New()},
@@ -179,7 +176,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 
 // start starts all layers in order, from storage to listeners. If it fails, the caller must call Close to stop the
 // parts that have started.
-func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
+func (b *core) start(ctx context.Context, s *settings.Broker) error {
 	if err := b.openStorage(ctx, s); err != nil {
 		return err
 	}
@@ -230,7 +227,7 @@ func (b *Broker) start(ctx context.Context, s *settings.Broker) error {
 
 // listen opens the client listeners, registers their addresses in the cluster metadata, waits for partition leaders,
 // and starts accepting connections.
-func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
+func (b *core) listen(ctx context.Context, s *settings.Broker) error {
 	b.server = server.New(server.Config{
 		Table: b.table, Settings: b.settings, Logger: b.logger, Events: b.events,
 		Quotas: server.NewQuotas(b.image, b.settings), Gate: &b.clientGate, HasHistory: b.fetches.history != nil,
@@ -278,7 +275,7 @@ func (b *Broker) listen(ctx context.Context, s *settings.Broker) error {
 
 // warnIfOpen logs a warning if a listener for clients, bound to at, lets other machines use the broker without a login.
 // An authorizer prevents that only if it denies the anonymous user what no ACL allows.
-func (b *Broker) warnIfOpen(name string, e *server.Endpoint, at net.Addr) {
+func (b *core) warnIfOpen(name string, e *server.Endpoint, at net.Addr) {
 	if ip := net.ParseIP(hostport.Host(at)); ip == nil || ip.IsLoopback() || e.Identifies() {
 		return
 	}
@@ -299,7 +296,7 @@ func (b *Broker) warnIfOpen(name string, e *server.Endpoint, at net.Addr) {
 
 // disconnectWhenDisplaced disconnects all clients once another cluster claims this broker's
 // address. Clients of that cluster would get producer ids and offsets from the wrong history.
-func (b *Broker) disconnectWhenDisplaced(ctx context.Context) {
+func (b *core) disconnectWhenDisplaced(ctx context.Context) {
 	select {
 	case <-b.member.Displaced():
 	case <-ctx.Done():
@@ -314,7 +311,7 @@ func (b *Broker) disconnectWhenDisplaced(ctx context.Context) {
 
 // register records this broker in the cluster metadata, checks the cluster id, and sets the feature levels of Config.Features.
 // Only ctx limits it.
-func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
+func (b *core) register(ctx context.Context, node cluster.Broker) error {
 	if _, err := b.metadata.RegisterBroker(ctx, node); err != nil {
 		return err
 	}
@@ -337,10 +334,8 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 	return b.topics.awaitOffset(ctx, b.image().Offset)
 }
 
-// Close stops the broker. In a cluster, it first transfers its leaderships, and refers connected
-// clients to the new leaders for up to 1.5 s. It then stops accepting connections, ends waiting
-// requests, and lets requests in progress finish until ctx is done. Further calls do nothing.
-func (b *Broker) Close(ctx context.Context) error {
+// Close implements [Broker.Close].
+func (b *core) Close(ctx context.Context) error {
 	b.life.closing.Lock()
 	defer b.life.closing.Unlock()
 	if b.isClosing() {
@@ -373,7 +368,7 @@ func (b *Broker) Close(ctx context.Context) error {
 }
 
 // isClosing reports whether Close has been called.
-func (b *Broker) isClosing() bool {
+func (b *core) isClosing() bool {
 	select {
 	case <-b.life.closed:
 		return true
@@ -384,7 +379,7 @@ func (b *Broker) isClosing() bool {
 
 // stopBackgroundWork stops the broker's background tasks and coordinators. Operations that wait for the metadata log or
 // a coordinator's log fail, because without a majority they could wait forever. It is safe to call more than once.
-func (b *Broker) stopBackgroundWork() {
+func (b *core) stopBackgroundWork() {
 	if b.life.cancel != nil {
 		b.life.cancel()
 	}
@@ -408,28 +403,28 @@ func (b *Broker) stopBackgroundWork() {
 	b.schemas.Resign()
 }
 
-// Addr returns the address of the first listener, with the port that it is actually bound to.
-func (b *Broker) Addr() net.Addr { return b.listening[0] }
+// Addr implements [Broker.Addr].
+func (b *core) Addr() net.Addr { return b.listening[0] }
 
-// Events returns the ring buffer that records this broker's events, or nil if it records none.
-func (b *Broker) Events() *event.Ring { return b.cfg.Events }
+// Events implements [Broker.Events].
+func (b *core) Events() *event.Ring { return b.cfg.Events }
 
-// NodeID returns the broker's id (node.id).
-func (b *Broker) NodeID() int32 { return b.nodeID() }
+// NodeID implements [Broker.NodeID].
+func (b *core) NodeID() int32 { return b.nodeID() }
 
-// ClusterID returns the id of the cluster.
-func (b *Broker) ClusterID() string { return b.image().ClusterID }
+// ClusterID implements [Broker.ClusterID].
+func (b *core) ClusterID() string { return b.image().ClusterID }
 
 // settings returns the settings that are currently in effect.
-func (b *Broker) settings() *settings.Broker { return b.topics.load().settings }
+func (b *core) settings() *settings.Broker { return b.topics.load().settings }
 
 // image returns this node's latest snapshot of the cluster metadata.
-func (b *Broker) image() *cluster.Image { return b.metadata.Image() }
+func (b *core) image() *cluster.Image { return b.metadata.Image() }
 
-func (b *Broker) nodeID() int32 { return b.settings().NodeID }
+func (b *core) nodeID() int32 { return b.settings().NodeID }
 
 // permissionsOf returns the permissions of the client whose request is in ctx.
-func (b *Broker) permissionsOf(ctx context.Context) *access.Permissions {
+func (b *core) permissionsOf(ctx context.Context) *access.Permissions {
 	return b.authorizer.For(ctx)
 }
 
@@ -437,7 +432,7 @@ func nodeName(id int32) string { return strconv.Itoa(int(id)) }
 
 // logUnexpected logs err with the message what if it is an unexpected error, whose text the client does not receive. It
 // ignores nil and ordinary Kafka errors.
-func (b *Broker) logUnexpected(what string, err error, attributes ...any) {
+func (b *core) logUnexpected(what string, err error, attributes ...any) {
 	var batch *record.Invalid // its text is in the response, even if the code is UNKNOWN_SERVER_ERROR
 	if protocol.Unexpected(err) && !errors.As(err, &batch) {
 		b.logger.Error(what, append(attributes, "error", err)...)

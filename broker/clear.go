@@ -17,19 +17,8 @@ import (
 // clearTime limits a clear whose context has no earlier deadline.
 const clearTime = 30 * time.Second
 
-// Clear deletes the records of all topics, for use between two tests that share a running application. Topics, settings,
-// schemas, groups, members, producers and committed offsets stay, and the offsets of new records continue the old ones.
-//
-// Each partition is deleted up to its last committed record, also in a compacted topic. The markers and the aborted
-// records after it stay, so the offset of a group that has read everything is still in range. An open transaction stays
-// whole, with all that follows it. Internal topics, _schemas and the changelogs of a running Kafka Streams application
-// are not cleared. The deletion survives a crash, and the start offset of a share group follows it.
-//
-// Clear returns a note for each group whose connected members had not committed the deleted records, and for each open
-// transaction. It waits at most 30 s for partitions without a leader.
-//
-// Errors: ErrResetDisabled; ErrClosed; LEADER_NOT_AVAILABLE, with the name of the partition.
-func (b *Broker) Clear(ctx context.Context) (notes []string, err error) {
+// Clear implements [Broker.Clear].
+func (b *core) Clear(ctx context.Context) (notes []string, err error) {
 	if !b.ResetAllowed() {
 		return nil, ErrResetDisabled
 	}
@@ -60,7 +49,7 @@ func (b *Broker) Clear(ctx context.Context) (notes []string, err error) {
 
 // retryClearStep calls step until it succeeds, or the broker closes. When ctx ends, it returns the last error that the
 // end of ctx has not caused.
-func (b *Broker) retryClearStep(ctx context.Context, step func() error) (err error) {
+func (b *core) retryClearStep(ctx context.Context, step func() error) (err error) {
 	for {
 		select {
 		case <-b.life.closed:
@@ -93,7 +82,7 @@ type clearPlan struct {
 }
 
 // planClear collects the plan from all running brokers. It changes nothing.
-func (b *Broker) planClear(ctx context.Context) (*clearPlan, error) {
+func (b *core) planClear(ctx context.Context) (*clearPlan, error) {
 	plan := &clearPlan{ranges: map[namedPartition]clearRange{}, transactions: map[int64]string{}}
 	// This comes first, because the markers decide which records and which offsets of groups are committed.
 	open, err := askRunning(ctx, b, peerOpenTransactions, struct{}{}, b.localOpenTransactions)
@@ -138,7 +127,7 @@ func (p *clearPlan) checkCovers(set *topicSet) error {
 }
 
 // deleteRanges lets the leaders delete the ranges, and returns those that are left.
-func (b *Broker) deleteRanges(ctx context.Context, ranges []clearRange) (left []clearRange, err error) {
+func (b *core) deleteRanges(ctx context.Context, ranges []clearRange) (left []clearRange, err error) {
 	if len(ranges) == 0 {
 		return nil, nil
 	}
@@ -175,7 +164,7 @@ func serveList[Q, A any](ctx context.Context, body []byte, local func(context.Co
 // askRunning calls local on this broker, and sends a call of type what to the others that it is in contact with. It returns
 // the concatenated results, and the error of the first broker that has failed.
 func askRunning[Q, A any](
-	ctx context.Context, b *Broker, what byte, request Q, local func(context.Context, Q) ([]A, error),
+	ctx context.Context, b *core, what byte, request Q, local func(context.Context, Q) ([]A, error),
 ) (all []A, err error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()

@@ -32,7 +32,7 @@ const (
 
 // localOpenTransactions waits for the markers of the transactions that have ended at this coordinator, and then returns
 // the transactions that still block consumers.
-func (b *Broker) localOpenTransactions(ctx context.Context, _ struct{}) ([]txn.Listed, error) {
+func (b *core) localOpenTransactions(ctx context.Context, _ struct{}) ([]txn.Listed, error) {
 	list := func(states ...string) ([]txn.Listed, error) {
 		reply, err := b.txns.List(ctx, txn.ListRequest{States: append(states, "PrepareCommit", "PrepareAbort"), Duration: -1})
 		return reply.Transactions, err
@@ -79,7 +79,7 @@ func shareGroupsOf(groups []groupPosition) (names []string) {
 }
 
 // localGroupPositions returns the positions of the groups that this broker coordinates.
-func (b *Broker) localGroupPositions(ctx context.Context, _ struct{}) (groups []groupPosition, err error) {
+func (b *core) localGroupPositions(ctx context.Context, _ struct{}) (groups []groupPosition, err error) {
 	var listed kmsg.ListGroupsResponse
 	if err := cmp.Or(b.groups.ListGroups(ctx, new(kmsg.ListGroupsRequest), &listed), kerr.ErrorForCode(listed.ErrorCode)); err != nil {
 		return nil, fmt.Errorf("list the groups: %w", err)
@@ -94,7 +94,7 @@ func (b *Broker) localGroupPositions(ctx context.Context, _ struct{}) (groups []
 	return groups, nil
 }
 
-func (b *Broker) fillGroupPosition(ctx context.Context, g *groupPosition) error {
+func (b *core) fillGroupPosition(ctx context.Context, g *groupPosition) error {
 	claims, err := b.groups.ClaimsOfGroup(ctx, g.Group)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (b *Broker) fillGroupPosition(ctx context.Context, g *groupPosition) error 
 }
 
 // committedOffsets returns all committed offsets of a group that this broker coordinates.
-func (b *Broker) committedOffsets(ctx context.Context, group string) (offsets []groupOffset, err error) {
+func (b *core) committedOffsets(ctx context.Context, group string) (offsets []groupOffset, err error) {
 	const withTopicNames = 8 // a version of OffsetFetch
 	request := kmsg.OffsetFetchRequest{Version: withTopicNames, Groups: []kmsg.OffsetFetchRequestGroup{kmsg.NewOffsetFetchRequestGroup()}}
 	request.Groups[0].Group = group
@@ -142,7 +142,7 @@ func (b *Broker) committedOffsets(ctx context.Context, group string) (offsets []
 
 // acknowledgedOffsets is like committedOffsets for a share group. It uses the stored state, which can be older than that of
 // the partition's leader.
-func (b *Broker) acknowledgedOffsets(ctx context.Context, group string) (offsets []groupOffset, err error) {
+func (b *core) acknowledgedOffsets(ctx context.Context, group string) (offsets []groupOffset, err error) {
 	partitions, err := b.groups.SharePartitions(ctx, group)
 	if err != nil {
 		return nil, err

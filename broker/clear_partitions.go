@@ -50,7 +50,7 @@ type clearRange struct {
 func (r clearRange) isEmpty() bool { return r.To <= r.From }
 
 // localClearRanges returns a range for each partition that this broker leads. It is empty if the topic is not cleared.
-func (b *Broker) localClearRanges(ctx context.Context, shareGroups []string) (ranges []clearRange, err error) {
+func (b *core) localClearRanges(ctx context.Context, shareGroups []string) (ranges []clearRange, err error) {
 	for name, t := range b.topics.load().names {
 		for i, p := range t.partitions {
 			if p == nil || !p.Leadership().Ready || p.Fenced() {
@@ -69,7 +69,7 @@ func (b *Broker) localClearRanges(ctx context.Context, shareGroups []string) (ra
 }
 
 // fillClearRange sets the offsets of r, and the state of the partition's producers and share groups.
-func (b *Broker) fillClearRange(ctx context.Context, r *clearRange, p *replication.Partition, shareGroups []string) (err error) {
+func (b *core) fillClearRange(ctx context.Context, r *clearRange, p *replication.Partition, shareGroups []string) (err error) {
 	if end := p.EndOffset(); p.CommittedEnd(ctx) < end { // with acks=1, a test has its response before the followers have the record
 		return kafkaerr.New(kerr.NotEnoughReplicas, "no majority of its replicas has the newest records")
 	}
@@ -140,7 +140,7 @@ func hasCommittedRecords(b record.Batch, aborted []log.AbortedTxn) bool {
 }
 
 // deleteLocalRanges deletes those of the ranges whose partitions this broker leads, and returns these partitions.
-func (b *Broker) deleteLocalRanges(ctx context.Context, ranges []clearRange) (deleted []namedPartition, err error) {
+func (b *core) deleteLocalRanges(ctx context.Context, ranges []clearRange) (deleted []namedPartition, err error) {
 	partitionOf := func(r clearRange) *replication.Partition {
 		return b.node.Partition(replication.PartitionID{TopicID: r.TopicID, Partition: r.Index})
 	}
@@ -159,7 +159,7 @@ func (b *Broker) deleteLocalRanges(ctx context.Context, ranges []clearRange) (de
 }
 
 // deleteRange deletes r in p, and reports that as an event. p is nil if the replica was removed meanwhile.
-func (b *Broker) deleteRange(ctx context.Context, p *replication.Partition, r clearRange) error {
+func (b *core) deleteRange(ctx context.Context, p *replication.Partition, r clearRange) error {
 	if p == nil {
 		return kerr.NotLeaderForPartition
 	}

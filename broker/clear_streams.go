@@ -22,7 +22,7 @@ const clearDisconnectTime = 250 * time.Millisecond
 //
 // A broker notices a disconnect late during a request. Dropping closed connections, as a reset
 // does, would discard their requests.
-func (b *Broker) planClearAfterDisconnects(ctx context.Context) (*clearPlan, error) {
+func (b *core) planClearAfterDisconnects(ctx context.Context) (*clearPlan, error) {
 	plan, err := b.planClear(ctx)
 	if err != nil || !plan.keepsState {
 		return plan, err
@@ -34,14 +34,14 @@ func (b *Broker) planClearAfterDisconnects(ctx context.Context) (*clearPlan, err
 }
 
 // noteApplication records the connection of the request in ctx, if that is a request of Kafka Streams to its group.
-func (b *Broker) noteApplication(ctx context.Context, group string) {
+func (b *core) noteApplication(ctx context.Context, group string) {
 	if r := protocol.RequestFrom(ctx); r.Conn != nil && b.ResetAllowed() && library.IsStreamThread(r.ClientName()) {
 		b.fetches.fetchers.NoteApplication(r.Conn.ID, group)
 	}
 }
 
 // fillApplication sets g.Streams and g.Running for a group with the given members.
-func (b *Broker) fillApplication(ctx context.Context, g *groupPosition, members []fetching.Claim) error {
+func (b *core) fillApplication(ctx context.Context, g *groupPosition, members []fetching.Claim) error {
 	g.Streams, g.Running = b.fetches.fetchers.Application(g.Group)
 	threads := map[string]bool{}
 	for _, m := range members {

@@ -25,29 +25,18 @@ const (
 	clockPeerTime   = 20 * time.Second
 )
 
-// ClockAhead returns how far PassTime has moved the cluster's clock ahead of real time.
-func (b *Broker) ClockAhead() time.Duration { return b.image().Ahead() }
+// ClockAhead implements [Broker.ClockAhead].
+func (b *core) ClockAhead() time.Duration { return b.image().Ahead() }
 
 // warnOfMovedClock logs a warning at startup if a test has moved the cluster's clock ahead of real time.
-func (b *Broker) warnOfMovedClock() {
+func (b *core) warnOfMovedClock() {
 	if ahead := b.ClockAhead(); ahead > 0 {
 		b.logger.Warn("the clock of this cluster was moved ahead, and stays so until a reset; LogAppendTime uses it", "ahead", ahead.String())
 	}
 }
 
-// PassTime moves the clock of the whole cluster forward by d, and returns when all running brokers have done the work
-// that is then due: records, offsets, transactions, transactional ids and producer ids expire as if the time had
-// passed. Live members of groups do not expire. Records that clients write afterwards count as new. Reset sets the
-// clock back.
-//
-// If several transactions time out, all count as aborted at the latest of their timeouts. An abort
-// marker can reach a replica just before the move does; that replica then forgets the producer
-// early, by at most the transaction's timeout. If the move removes a group's last member, the
-// retention of its offsets counts from the end of that member's session, and the next move or the
-// next regular check deletes them.
-//
-// Errors: ErrClosed; INVALID_REQUEST if d is too long; NOT_CONTROLLER if no majority of the brokers is running.
-func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
+// PassTime implements [Broker.PassTime].
+func (b *core) PassTime(ctx context.Context, d time.Duration) error {
 	select {
 	case <-b.life.closed:
 		return ErrClosed
@@ -74,7 +63,7 @@ func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 // lastTimeout returns the time until the last open transaction in the cluster times out, among those that do so within
 // limit (see txn.Coordinator.LastTimeout). A broker that does not respond is
 // skipped and aborts its transactions once PassTime has moved the clock.
-func (b *Broker) lastTimeout(ctx context.Context, limit time.Duration) time.Duration {
+func (b *core) lastTimeout(ctx context.Context, limit time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	last := b.txns.LastTimeout(ctx, limit)
@@ -89,7 +78,7 @@ func (b *Broker) lastTimeout(ctx context.Context, limit time.Duration) time.Dura
 
 // moveClock moves the cluster's clock forward by d in one step, and waits until all running brokers have done the work
 // that is then due.
-func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
+func (b *core) moveClock(ctx context.Context, d time.Duration) error {
 	ends, err := b.allLogEnds(ctx)
 	if err == nil {
 		err = b.metadata.MoveClock(ctx, d, ends)
@@ -129,7 +118,7 @@ type appliedClock struct {
 
 // followClock applies a move of the cluster's clock on this broker: it immediately runs the expirations and log
 // maintenance that have become due, and returns when they are done.
-func (b *Broker) followClock(ctx context.Context) error {
+func (b *core) followClock(ctx context.Context) error {
 	if err := b.clock.mu.LockContext(ctx); err != nil {
 		return err
 	}
@@ -168,7 +157,7 @@ type logEnd struct {
 	Leads  bool  `json:"leads,omitempty"`
 }
 
-func (b *Broker) localLogEnds(ctx context.Context) logEnds {
+func (b *core) localLogEnds(ctx context.Context) logEnds {
 	ctx, cancel := context.WithTimeout(ctx, remoteStateTimeout)
 	defer cancel()
 	all := logEnds{}
@@ -192,7 +181,7 @@ func (b *Broker) localLogEnds(ctx context.Context) logEnds {
 // allLogEnds collects the end offsets of all partitions from all running brokers, by topic id. A leader's offset takes precedence.
 //
 // Errors: that of a running broker that cannot respond.
-func (b *Broker) allLogEnds(ctx context.Context) (map[cluster.UUID][]int64, error) {
+func (b *core) allLogEnds(ctx context.Context) (map[cluster.UUID][]int64, error) {
 	type nodeEnds struct {
 		ends logEnds
 		err  error

@@ -74,7 +74,7 @@ func startWith(t *testing.T, properties map[string]string) (s settings.Broker, w
 	defer file.Close()
 	synctest.Test(t, func(t *testing.T) {
 		network, logger := memnet.New(), slog.New(slog.NewTextHandler(file, &slog.HandlerOptions{Level: slog.LevelWarn}))
-		b, err := Open(t.Context(), Config{Properties: properties, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Logger: logger})
+		b, err := openCore(t.Context(), Config{Properties: properties, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Logger: logger})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -149,7 +149,7 @@ func TestMissingControllerListenerNamesAreNamed(t *testing.T) {
 		"process.roles": "broker,controller", "controller.quorum.voters": "1@localhost:9093",
 		"listeners": "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093",
 	}
-	_, err := Open(t.Context(), Config{Properties: properties, FS: vfs.NewMem(), Listen: memnet.New().Listen})
+	_, err := openCore(t.Context(), Config{Properties: properties, FS: vfs.NewMem(), Listen: memnet.New().Listen})
 	if err == nil || !strings.Contains(err.Error(), "controller.listener.names is missing: set it to CONTROLLER") {
 		t.Errorf("without the protocol: %v", err)
 	}

@@ -22,7 +22,7 @@ import (
 //
 // Only the goroutine of run uses it.
 type controller struct {
-	b        *Broker
+	b        *core
 	balanced time.Time // when leaders were last balanced
 	// silent holds the time since which each partition that may get an unclean election has lacked a majority.
 	silent        map[replication.PartitionID]time.Time
@@ -179,7 +179,7 @@ func (c *controller) metadataOffsets(ctx context.Context, moving []placedPartiti
 
 // changeLocalVoters changes the voters of partitions that this node leads, as far as it gets within moveTime. It
 // returns one result for each move.
-func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []kafkaerr.Remote {
+func (b *core) changeLocalVoters(ctx context.Context, all []partitionMove) []kafkaerr.Remote {
 	ctx, cancel := context.WithTimeout(ctx, moveTime)
 	defer cancel()
 	return runForEach(ctx, all, func(ctx context.Context, m partitionMove) error {
@@ -202,7 +202,7 @@ func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []k
 
 // currentMove returns the partition's metadata record if m matches its current reassignment, as far as this node knows,
 // and otherwise nil. A node that is no longer the controller may send an outdated move.
-func (b *Broker) currentMove(m partitionMove) *cluster.Partition {
+func (b *core) currentMove(m partitionMove) *cluster.Partition {
 	t, ok := b.image().TopicByID(m.ID.TopicID)
 	if !ok || int(m.ID.Partition) >= len(t.Partitions) {
 		return nil

@@ -22,7 +22,7 @@ type coordinatorKey struct {
 
 // checkServes returns COORDINATOR_NOT_AVAILABLE if the coordinator of key on the broker node refuses requests. It returns nil if
 // that broker does not respond, because the client may still reach it, or it may run a release without this call.
-func (b *Broker) checkServes(ctx context.Context, node int32, key coordinatorKey) error {
+func (b *core) checkServes(ctx context.Context, node int32, key coordinatorKey) error {
 	var refuses bool
 	if node == b.nodeID() {
 		refuses = b.coordinatorRefuses(ctx, key)
@@ -40,13 +40,13 @@ func (b *Broker) checkServes(ctx context.Context, node int32, key coordinatorKey
 
 // coordinatorRefuses reports whether this broker refuses to read the state of key. A coordinator that is loading does not count,
 // because clients wait for it. Neither does one that can only read, as a single broker can with a full disk.
-func (b *Broker) coordinatorRefuses(ctx context.Context, key coordinatorKey) bool {
+func (b *core) coordinatorRefuses(ctx context.Context, key coordinatorKey) bool {
 	err := b.readCoordinator(ctx, key)
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable) && ctx.Err() == nil
 }
 
 // readCoordinator makes the smallest read of key from this broker's coordinator, and returns its error.
-func (b *Broker) readCoordinator(ctx context.Context, key coordinatorKey) error {
+func (b *core) readCoordinator(ctx context.Context, key coordinatorKey) error {
 	switch key.Type {
 	case groupCoordinator:
 		req, resp := kmsg.NewPtrOffsetFetchRequest(), kmsg.NewPtrOffsetFetchResponse()

@@ -75,7 +75,7 @@ func (a *awaitedRetries) take(is func(awaitedRetry) bool) (taken []awaitedRetry)
 
 // awaitRetry notes that the Metadata request of ctx creates a topic. In a cluster it does nothing, because the retry can go to
 // another broker. Neither does it if the client has disconnected already, and so does not get the error.
-func (b *Broker) awaitRetry(ctx context.Context, name string) {
+func (b *core) awaitRetry(ctx context.Context, name string) {
 	r := protocol.RequestFrom(ctx)
 	if r.Conn != nil && !r.Conn.Abandoned.Load() && b.events.On() && len(b.image().Brokers()) == 1 {
 		b.retries.add(awaitedRetry{conn: r.Conn.ID, client: strings.Clone(r.ClientName()), topic: strings.Clone(name), open: []int64{r.Conn.ID}})
@@ -83,7 +83,7 @@ func (b *Broker) awaitRetry(ctx context.Context, name string) {
 }
 
 // noteRetry notes that the client of ctx requests the given topics. Without any, it requests all.
-func (b *Broker) noteRetry(ctx context.Context, topics []kmsg.MetadataRequestTopic) {
+func (b *core) noteRetry(ctx context.Context, topics []kmsg.MetadataRequestTopic) {
 	b.retries.take(func(one awaitedRetry) bool {
 		names := func(t kmsg.MetadataRequestTopic) bool { return t.Topic != nil && *t.Topic == one.topic }
 		return one.client == protocol.RequestFrom(ctx).ClientName() && (len(topics) == 0 || slices.ContainsFunc(topics, names))
@@ -91,7 +91,7 @@ func (b *Broker) noteRetry(ctx context.Context, topics []kmsg.MetadataRequestTop
 }
 
 // noteConnection notes that the client of ctx has opened a connection, on which it may still retry.
-func (b *Broker) noteConnection(ctx context.Context) {
+func (b *core) noteConnection(ctx context.Context) {
 	r := protocol.RequestFrom(ctx)
 	b.retries.update(func(one *awaitedRetry) {
 		if r.Conn != nil && one.client == r.ClientName() && !slices.Contains(one.open, r.Conn.ID) {
@@ -102,7 +102,7 @@ func (b *Broker) noteConnection(ctx context.Context) {
 
 // endConnection is called after the last request of a connection. If that was the only one of a client, the client gets some
 // time to connect again.
-func (b *Broker) endConnection(conn int64) {
+func (b *core) endConnection(conn int64) {
 	b.shares.EndConnection(conn)
 	mayReturn := false
 	b.retries.update(func(one *awaitedRetry) {
@@ -121,7 +121,7 @@ func (b *Broker) endConnection(conn int64) {
 }
 
 // emitMissingRetries forgets the creations that satisfy isGone, and emits an event for each whose topic still exists.
-func (b *Broker) emitMissingRetries(isGone func(awaitedRetry) bool) {
+func (b *core) emitMissingRetries(isGone func(awaitedRetry) bool) {
 	for _, one := range b.retries.take(isGone) {
 		if _, exists := b.topics.load().names[one.topic]; exists {
 			e := event.Of(event.Request)

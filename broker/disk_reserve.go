@@ -25,7 +25,7 @@ const diskFullRetry = time.Second
 
 // releaseReserve deletes the reserve file of the previous run, to free its disk space for this start. A failure is only
 // logged, because the start may not need the space.
-func (b *Broker) releaseReserve() {
+func (b *core) releaseReserve() {
 	err := b.cfg.FS.Remove(filepath.Join(b.dir, reserveName))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		b.logger.Warn("the room that was kept for this start cannot be used", "error", err)
@@ -34,7 +34,7 @@ func (b *Broker) releaseReserve() {
 
 // keepReserve creates the reserve file that holds disk space for the next start, with a smaller size if the disk is
 // almost full. A failure is only logged.
-func (b *Broker) keepReserve() {
+func (b *core) keepReserve() {
 	name := filepath.Join(b.dir, reserveName)
 	file, err := b.cfg.FS.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -52,7 +52,7 @@ func (b *Broker) keepReserve() {
 
 // retryWhileDiskFull calls step, and repeats it while it fails because the disk is full, until ctx is done. If isNew is
 // set, the data directory is new and has nothing to serve, so the first error is returned.
-func (b *Broker) retryWhileDiskFull(ctx context.Context, isNew bool, step func() error) error {
+func (b *core) retryWhileDiskFull(ctx context.Context, isNew bool, step func() error) error {
 	lastWarning := time.Time{}
 	for {
 		err := step()

@@ -94,17 +94,17 @@ func startFullAfter(t *testing.T, disk *vfs.Mem, fsync string, writes int) (enou
 	return enough
 }
 
-func openOnDisk(t *testing.T, disk vfs.FS, fsync string) *Broker {
+func openOnDisk(t *testing.T, disk vfs.FS, fsync string) *core {
 	t.Helper()
 	network := memnet.New()
-	b, err := Open(t.Context(), Config{FS: disk, Listen: network.Listen, Dial: network.Dial, Properties: map[string]string{"oncelog.fsync": fsync}})
+	b, err := openCore(t.Context(), Config{FS: disk, Listen: network.Listen, Dial: network.Dial, Properties: map[string]string{"oncelog.fsync": fsync}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return b
 }
 
-func appendTo(t *testing.T, b *Broker, name string) {
+func appendTo(t *testing.T, b *core, name string) {
 	t.Helper()
 	topic, _ := b.topics.load().names[name]
 	batch := record.NewBuilder(record.NoProducer())

@@ -70,7 +70,8 @@ package broker
 //
 // The node and its cluster:
 //
-//	broker.go               has Open and Close
+//	api.go                  has Broker and Replica, the handles that other packages use
+//	broker.go               has the core behind a Broker, and starts and stops its parts
 //	config.go               has Config, and the exported functions for settings
 //	storage.go              opens the data directory and the metadata
 //	peer.go                 sends and handles calls between brokers
@@ -79,7 +80,7 @@ package broker
 //
 // For tests and for programs in the same process:
 //
-//	embedding.go            has the API beyond Kafka's protocol
+//	embedding.go            creates topics, and shows the credentials and the replicas
 //	clear.go                deletes the records of all topics; clear_partitions.go has the leaders' part, clear_clients.go the notes
 //	clear_streams.go        the changelogs of Kafka Streams that a clear keeps
 //	reset.go                deletes everything between two tests; reset_check.go checks what can be loaded afterwards

@@ -21,8 +21,6 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// This file has the API that programs in the same process can use beyond Kafka's protocol.
-
 // An Access holds what a program in the same process needs to act as a proxy for a broker's first listener, and to
 // connect to that listener.
 type Access struct {
@@ -32,13 +30,13 @@ type Access struct {
 	Client auth.Client
 }
 
-// AsksLogin reports whether any listener authenticates its clients, with SASL or a client certificate.
-func (b *Broker) AsksLogin() bool {
+// AsksLogin implements [Broker.AsksLogin].
+func (b *core) AsksLogin() bool {
 	return b.endpoints.AnyIdentifies()
 }
 
-// Access returns the TLS configuration and the credentials for the broker's first listener.
-func (b *Broker) Access() Access {
+// Access implements [Broker.Access].
+func (b *core) Access() Access {
 	e, s := b.endpoints.At(0), b.settings()
 	var a Access
 	if settings.UsesTLS(e.Protocol) {
@@ -75,15 +73,13 @@ type NewTopic struct {
 	Configs    map[string]string // topic configs by name, such as cleanup.policy
 }
 
-// EnsureTopic creates a topic unless it exists, and waits until the new partitions have leaders or ctx is done. If
-// partitions is 0, num.partitions applies.
-func (b *Broker) EnsureTopic(ctx context.Context, name string, partitions int32) error {
+// EnsureTopic implements [Broker.EnsureTopic].
+func (b *core) EnsureTopic(ctx context.Context, name string, partitions int32) error {
 	return b.EnsureNewTopic(ctx, NewTopic{Name: name, Partitions: partitions})
 }
 
-// EnsureNewTopic creates the topic that t describes unless it exists, and waits until the new partitions have leaders
-// or ctx is done. An existing topic is not changed. While the cluster has no working controller, it retries for about a minute.
-func (b *Broker) EnsureNewTopic(ctx context.Context, t NewTopic) error {
+// EnsureNewTopic implements [Broker.EnsureNewTopic].
+func (b *core) EnsureNewTopic(ctx context.Context, t NewTopic) error {
 	if _, ok := b.image().Topic(t.Name); ok {
 		return nil
 	}
@@ -107,7 +103,7 @@ func (b *Broker) EnsureNewTopic(ctx context.Context, t NewTopic) error {
 }
 
 // knownTopic returns a topic that the controller has, or a retriable error if this broker has not learned of it yet.
-func (b *Broker) knownTopic(name string) (cluster.Topic, error) {
+func (b *core) knownTopic(name string) (cluster.Topic, error) {
 	if t, ok := b.image().Topic(name); ok {
 		return *t, nil
 	}
@@ -115,7 +111,7 @@ func (b *Broker) knownTopic(name string) (cluster.Topic, error) {
 }
 
 // retryChange repeats a change of the metadata as transient.Retry does, unless the broker is closed.
-func (b *Broker) retryChange(ctx context.Context, change func() error) error {
+func (b *core) retryChange(ctx context.Context, change func() error) error {
 	retriable := func(err error) bool {
 		select {
 		case <-b.life.closed:
@@ -131,16 +127,13 @@ func (b *Broker) retryChange(ctx context.Context, change func() error) error {
 	return err
 }
 
-// ExpireTransaction aborts the open transaction of a transactional id as if it had timed out. This broker must be the
-// id's coordinator.
-//
-// Errors: TransactionalIDNotFound; InvalidTxnState if no transaction is open; NotCoordinator.
-func (b *Broker) ExpireTransaction(ctx context.Context, transactionalID string) error {
+// ExpireTransaction implements [Broker.ExpireTransaction].
+func (b *core) ExpireTransaction(ctx context.Context, transactionalID string) error {
 	return b.txns.Expire(ctx, transactionalID)
 }
 
-// Leader returns the id of the broker that leads a partition, as far as this broker knows, or -1 if there is none.
-func (b *Broker) Leader(ctx context.Context, topic string, partition int32) int32 {
+// Leader implements [Broker.Leader].
+func (b *core) Leader(ctx context.Context, topic string, partition int32) int32 {
 	t, ok := b.topics.load().names[topic]
 	if !ok || !t.has(partition) {
 		return -1
@@ -148,35 +141,32 @@ func (b *Broker) Leader(ctx context.Context, topic string, partition int32) int3
 	return b.leaderOf(ctx, t, partition)
 }
 
-// A Replica gives read access to this broker's copy of a partition, for tools that inspect the broker. Its methods
-// return the state at the time of the call, and it holds no lock.
-type Replica struct {
+// A replica implements Replica.
+type replica struct {
 	p      *replication.Partition
 	shares *share.Leader
 }
 
-// Replica returns this broker's replica of a partition, and reports whether it has one.
-func (b *Broker) Replica(topic string, partition int32) (Replica, bool) {
+// Replica implements [Broker.Replica].
+func (b *core) Replica(topic string, partition int32) (Replica, bool) {
 	p, err := b.partitionByName(topic, partition)
-	return Replica{p, b.shares}, err == nil
+	return Replica{replica{p, b.shares}}, err == nil
 }
 
-// Leadership returns the partition's leader as this replica knows it, or -1 if there is none, and the leader epoch.
-func (r Replica) Leadership() (leader, epoch int32) {
+// Leadership implements [Replica.Leadership].
+func (r replica) Leadership() (leader, epoch int32) {
 	l := r.p.Leadership()
 	return l.Serving(), l.Epoch
 }
 
-// Ends returns the replica's last stable offset, high watermark and log end offset.
-func (r Replica) Ends() (lastStable, highWatermark, end int64) {
+// Ends implements [Replica.Ends].
+func (r replica) Ends() (lastStable, highWatermark, end int64) {
 	view := viewOf(r.p)
 	return view.LastStableOffset(), view.HighWatermark(), view.EndOffset()
 }
 
-// Read returns the stored batches from offset from on, including uncommitted ones that may still be truncated. It
-// returns whole batches of at most maxBytes in total, unless the first alone is larger. An offset out of range yields
-// nil and no error.
-func (r Replica) Read(from int64, maxBytes int) ([]byte, error) {
+// Read implements [Replica.Read].
+func (r replica) Read(from int64, maxBytes int) ([]byte, error) {
 	l := r.p.Log()
 	raw, err := l.Read(nil, from, l.EndOffset(), maxBytes, true)
 	if errors.Is(err, log.ErrOutOfRange) {
@@ -185,21 +175,15 @@ func (r Replica) Read(from int64, maxBytes int) ([]byte, error) {
 	return raw, err
 }
 
-// Window calls each for the newest batches of a producer, oldest first, with their sequence numbers and base offset.
-// The partition recognizes a retry of these batches.
-func (r Replica) Window(producerID int64, each func(sequence, lastSequence int32, base int64)) {
+// Window implements [Replica.Window].
+func (r replica) Window(producerID int64, each func(sequence, lastSequence int32, base int64)) {
 	for _, b := range r.p.Log().Window(producerID) {
 		each(b.Sequence, b.LastSequence, b.BaseOffset)
 	}
 }
 
-// Shared reports the delivery state of the partition's records in a share group. The group has finished all records
-// before start, and has not yet delivered those after the last range. known is false if this broker does not currently
-// deliver the partition to the group, because the group has no members or another broker is the leader.
-//
-// It calls each for every range of records from start on, in order. state is "available", "acquired", "acknowledged",
-// "archiving" or "archived". For acquired records, member holds the lock, which expires at until.
-func (r Replica) Shared(
+// Shared implements [Replica.Shared].
+func (r replica) Shared(
 	group string, each func(first, last int64, state string, deliveries int16, member string, until time.Time),
 ) (start int64, known bool) {
 	id := r.p.ID()

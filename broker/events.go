@@ -17,14 +17,14 @@ import (
 )
 
 // emitBrokerState emits an event for a change of the broker's state, such as "started".
-func (b *Broker) emitBrokerState(state string) {
+func (b *core) emitBrokerState(state string) {
 	e := event.Of(event.Broker)
 	e.State = state
 	b.events.Add(&e)
 }
 
 // emitRequest emits an event for a request that changed state or failed.
-func (b *Broker) emitRequest(r *protocol.Request, o protocol.Outcome, took time.Duration) {
+func (b *core) emitRequest(r *protocol.Request, o protocol.Outcome, took time.Duration) {
 	if o.Code == 0 && (o.Idle || !server.ChangesState(r.Key)) {
 		return
 	}
@@ -142,7 +142,7 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 }
 
 // emitDropped emits e for a batch that failed with err while the broker was stopping, so that its client gets no response.
-func (b *Broker) emitDropped(e *event.Event, err error) {
+func (b *core) emitDropped(e *event.Event, err error) {
 	e.Kind, e.Action, e.Reason = event.Refused, event.Disconnect, "the broker was stopping"
 	e.Code, e.RealCode = kerr.UnknownServerError.Code, protocol.Code(err)
 	b.events.Add(e)
@@ -150,7 +150,7 @@ func (b *Broker) emitDropped(e *event.Event, err error) {
 
 // emitRefusedTopic emits an event if err prevented the creation of a topic. It skips a missing permission, whose event
 // was emitted when it was detected.
-func (b *Broker) emitRefusedTopic(ctx context.Context, topic string, err error) {
+func (b *core) emitRefusedTopic(ctx context.Context, topic string, err error) {
 	if err == nil || !b.events.On() || errors.As(err, new(*access.Denial)) {
 		return
 	}
@@ -160,7 +160,7 @@ func (b *Broker) emitRefusedTopic(ctx context.Context, topic string, err error) 
 }
 
 // emitRefused turns e into a Refused event with the code and reason of err, and emits it.
-func (b *Broker) emitRefused(e *event.Event, err error) {
+func (b *core) emitRefused(e *event.Event, err error) {
 	o := protocol.OutcomeOf(err)
 	e.Kind = event.Refused
 	e.Code = o.Code

@@ -11,12 +11,8 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/server"
 )
 
-// WhileClientsWait calls do with a new client id. Until do returns, but for at most 30 s, all running brokers serve
-// only clients with this id, and the requests of other clients wait. A broker that loses contact with this one serves
-// all clients again.
-//
-// Errors: that of do; or that of a broker that cannot hold its clients, in which case do is not called.
-func (b *Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error {
+// WhileClientsWait implements [Broker.WhileClientsWait].
+func (b *core) WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error {
 	id := "oncelog-fixture-" + rand.Text()
 	defer func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), peerWaitTime)
@@ -32,7 +28,7 @@ func (b *Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Conte
 }
 
 // broadcastGate applies r, which starts or ends a client's exclusive access, on this broker and on all other running brokers.
-func (b *Broker) broadcastGate(ctx context.Context, r server.GateRequest) error {
+func (b *core) broadcastGate(ctx context.Context, r server.GateRequest) error {
 	b.clientGate.Apply(r, nil)
 	failed := gather(slices.Values(b.peers()), func(node int32) (error, bool) {
 		callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
@@ -51,7 +47,7 @@ func (b *Broker) broadcastGate(ctx context.Context, r server.GateRequest) error 
 // isAccessAbandoned reports whether node, which granted exclusive access to client, is gone or no longer knows of the
 // grant. It asks that broker, because being in contact is not enough: the broker may have restarted and forgotten the
 // grant.
-func (b *Broker) isAccessAbandoned(ctx context.Context, node int32, client string) bool {
+func (b *core) isAccessAbandoned(ctx context.Context, node int32, client string) bool {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	first, err := b.askPeer[bool](ctx, node, peerIsExclusive, client)

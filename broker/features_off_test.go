@@ -29,7 +29,7 @@ var kafkaWithout = flag.String("kafka-without", "", "host:port of a Kafka withou
 func TestEveryRequestWithAFeatureOff(t *testing.T) {
 	const protocols = "group.coordinator.rebalance.protocols"
 	t.Run(protocols, func(t *testing.T) {
-		sweepWithout(t, protocols, func(t *testing.T) *Broker {
+		sweepWithout(t, protocols, func(t *testing.T) *core {
 			b, _ := open(t, map[string]string{protocols: "classic"})
 			return b
 		})
@@ -39,7 +39,7 @@ func TestEveryRequestWithAFeatureOff(t *testing.T) {
 			continue
 		}
 		t.Run(feature, func(t *testing.T) {
-			sweepWithout(t, feature, func(t *testing.T) *Broker {
+			sweepWithout(t, feature, func(t *testing.T) *core {
 				b, _ := open(t, nil)
 				req := &kmsg.UpdateFeaturesRequest{Version: 2, TimeoutMillis: 5000}
 				req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: feature, UpgradeType: 2}}
@@ -52,7 +52,7 @@ func TestEveryRequestWithAFeatureOff(t *testing.T) {
 	}
 }
 
-func sweepWithout(t *testing.T, feature string, start func(*testing.T) *Broker) {
+func sweepWithout(t *testing.T, feature string, start func(*testing.T) *core) {
 	var cases []sweep.Case
 	var got string
 	synctest.Test(t, func(t *testing.T) {

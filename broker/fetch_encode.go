@@ -235,7 +235,7 @@ func isUnreadable(err error) bool {
 }
 
 // readError converts an error from reading the log of item to the error that the consumer gets.
-func (b *Broker) readError(item *fetchItem, err error) error {
+func (b *core) readError(item *fetchItem, err error) error {
 	err = b.withErrorCode(item, err)
 	if item.atFollower {
 		return b.followerReadError(item, err)
@@ -246,7 +246,7 @@ func (b *Broker) readError(item *fetchItem, err error) error {
 // withErrorCode wraps an error from reading the log with Kafka's error code: OFFSET_OUT_OF_RANGE,
 // NOT_LEADER_OR_FOLLOWER for a closed log, UNKNOWN_SERVER_ERROR for a deleted file, CORRUPT_MESSAGE, or else
 // KAFKA_STORAGE_ERROR. It logs the last three.
-func (b *Broker) withErrorCode(item *fetchItem, err error) error {
+func (b *core) withErrorCode(item *fetchItem, err error) error {
 	switch {
 	case errors.Is(err, log.ErrOutOfRange):
 		return fmt.Errorf("%w: %w", err, kerr.OffsetOutOfRange)

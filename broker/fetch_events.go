@@ -74,12 +74,12 @@ func (r *fetchReply) emitReaders() {
 
 // forgetFetcher stops tracking the fetches of a connection that sends no more requests, and emits events for the
 // partitions that it was reading.
-func (b *Broker) forgetFetcher(connection int64) {
+func (b *core) forgetFetcher(connection int64) {
 	b.emitLeft(connection, b.fetches.fetchers.Forget(connection))
 }
 
 // emitLeft emits an event for each of the given partitions that a connection has stopped reading.
-func (b *Broker) emitLeft(connection int64, readings []fetching.Reading) {
+func (b *core) emitLeft(connection int64, readings []fetching.Reading) {
 	for _, one := range readings {
 		if isReading(one.State) {
 			e := event.Of(event.Reader)

@@ -42,7 +42,7 @@ func (f followerRefusal) Unwrap() error { return kerr.NotLeaderForPartition }
 var errUnreadableReplica = errors.New("it could not read its log")
 
 // isFollower reports whether another broker is known to lead a partition.
-func (b *Broker) isFollower(l replication.Leadership) bool {
+func (b *core) isFollower(l replication.Leadership) bool {
 	return l.Leader >= 0 && l.Leader != b.nodeID()
 }
 
@@ -88,7 +88,7 @@ func (r *fetchReply) renewLeases() {
 // A follower never reports an offset as out of range or diverging, because its log may be short, or end with records
 // that the leader does not have. It waits if the offset lies between its high watermark and its log end, and sends the
 // consumer to the leader in all doubtful cases.
-func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed bool, margin time.Duration) {
+func (b *core) checkAtFollower(ctx context.Context, item *fetchItem, committed bool, margin time.Duration) {
 	item.atFollower = true
 	if b.fetches.pausedReplicas.has(replicaKey{item.partition.ID(), b.nodeID()}) {
 		item.err = followerRefusal{errUnreadableReplica}
@@ -112,7 +112,7 @@ func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed
 
 // followerReadError converts a read error on a follower to an error that sends the consumer to the leader, which has
 // its own copy. After corruption or a storage error, it also pauses follower reads of this replica.
-func (b *Broker) followerReadError(item *fetchItem, err error) error {
+func (b *core) followerReadError(item *fetchItem, err error) error {
 	if errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.KafkaStorageError) || errors.Is(err, kerr.UnknownServerError) {
 		b.fetches.pausedReplicas.pause(replicaKey{item.partition.ID(), b.nodeID()}, unreadablePause, unreadablePause)
 		return followerRefusal{errUnreadableReplica}

@@ -74,7 +74,7 @@ type groupRecorder struct {
 }
 
 // groupRecorder returns a recorder for the request in ctx. ok is false if the broker keeps no history.
-func (b *Broker) groupRecorder(ctx context.Context, group, member string) (g groupRecorder, ok bool) {
+func (b *core) groupRecorder(ctx context.Context, group, member string) (g groupRecorder, ok bool) {
 	r := protocol.RequestFrom(ctx)
 	if b.fetches.history == nil || r.Conn == nil {
 		return g, false
@@ -108,7 +108,7 @@ func (g *groupRecorder) commits(req *kmsg.OffsetCommitRequest, resp *kmsg.Offset
 }
 
 // recordLookups adds an OffsetFetch to the history if it may be a consumer's, which names one group and its partitions.
-func (b *Broker) recordLookups(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
+func (b *core) recordLookups(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	g, ok := b.groupRecorder(ctx, req.Group, "")
 	switch {
 	case !ok:
@@ -134,7 +134,7 @@ func (b *Broker) recordLookups(ctx context.Context, req *kmsg.OffsetFetchRequest
 
 // updateHistory drops deleted topics from the history, and marks those whose fetches an earlier run of this broker, or a
 // broker that has left, may have served. isFirst is true for the metadata with which the broker starts.
-func (b *Broker) updateHistory(old, image *cluster.Image, isFirst bool) {
+func (b *core) updateHistory(old, image *cluster.Image, isFirst bool) {
 	if b.fetches.history == nil {
 		return
 	}
@@ -162,7 +162,7 @@ func (b *Broker) updateHistory(old, image *cluster.Image, isFirst bool) {
 
 // reportHistory returns this broker's history of the requested topics. It names the clients of all groups, so it
 // requires the permission that ListGroups needs to list them all.
-func (b *Broker) reportHistory(ctx context.Context, topics []kmsg.DescribeProducersRequestTopic) fetching.HistoryReport {
+func (b *core) reportHistory(ctx context.Context, topics []kmsg.DescribeProducersRequestTopic) fetching.HistoryReport {
 	set, permissions := b.topics.load(), b.permissionsOf(ctx)
 	report := fetching.HistoryReport{Node: b.nodeID(), Topics: map[string]fetching.TopicHistory{}}
 	switch {

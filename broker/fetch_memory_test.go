@@ -80,7 +80,7 @@ func TestLargeBatchesCountAgainstTheBudget(t *testing.T) {
 }
 
 // withBacklog returns a topic with 12 partitions, each of which has the given number of batches of about size bytes.
-func withBacklog(t *testing.T, b *Broker, batches, size int) *topic {
+func withBacklog(t *testing.T, b *core, batches, size int) *topic {
 	topic := withTopic(t, b, "t", 12)
 	batch := batchOf(record.NoProducer(), strings.Repeat("v", size))
 	for partition := range int32(12) {

@@ -108,7 +108,7 @@ func (r *fetchReply) isInRack(node int32) bool {
 
 // offerReads asks the follower node whether it would serve a consumer's fetch of each partition in items, and returns
 // one decision for each. If the follower does not respond, all are false.
-func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem) []bool {
+func (b *core) offerReads(ctx context.Context, node int32, items []*fetchItem) []bool {
 	offers := make([]readOffer, len(items))
 	for i, item := range items {
 		requested := &item.part.requested
@@ -126,7 +126,7 @@ func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem)
 
 // acceptReads handles a leader's request to redirect consumers to this follower. It checks each offer as a fetch would,
 // and reports for each whether this broker can serve it.
-func (b *Broker) acceptReads(ctx context.Context, offers []readOffer) []bool {
+func (b *core) acceptReads(ctx context.Context, offers []readOffer) []bool {
 	set, items := b.topics.load(), make([]fetchItem, len(offers))
 	for i, offer := range offers {
 		item := &items[i]

@@ -21,7 +21,7 @@ import (
 
 // ask has b serve one request without a network, and returns the response, decoded into as. It fails the test on an
 // error, or if the response does not re-encode to the same bytes.
-func ask[R kmsg.Response](t testing.TB, b *Broker, r kmsg.Request, as R) R {
+func ask[R kmsg.Response](t testing.TB, b *core, r kmsg.Request, as R) R {
 	t.Helper()
 	frame := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)
 	reply, err := b.table.Serve(connected(t.Context()), frame[4:], nil)
@@ -52,7 +52,7 @@ func batchOf(options record.BuilderOptions, values ...string) record.Batch {
 }
 
 // put produces one batch, and returns its partition's response.
-func put(t *testing.T, b *Broker, topic string, partition int32, batch record.Batch, txid *string) kmsg.ProduceResponseTopicPartition {
+func put(t *testing.T, b *core, topic string, partition int32, batch record.Batch, txid *string) kmsg.ProduceResponseTopicPartition {
 	t.Helper()
 	r := kmsg.NewPtrProduceRequest()
 	r.Version, r.Acks, r.TimeoutMillis, r.TransactionID = 12, -1, 5000, txid
@@ -82,7 +82,7 @@ func getting(version int16, topic *topic, offsets ...int64) *kmsg.FetchRequest {
 	return r
 }
 
-func withTopic(t testing.TB, b *Broker, name string, partitions int32) *topic {
+func withTopic(t testing.TB, b *core, name string, partitions int32) *topic {
 	t.Helper()
 	if err := b.EnsureTopic(t.Context(), name, partitions); err != nil {
 		t.Fatal(err)

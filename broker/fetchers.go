@@ -91,14 +91,14 @@ func (r *shareFetchReply) track(group, member string) {
 
 // noteMemberChange records in the broker's fetch tracker that the client of a request joins or leaves a group, or that
 // its partitions change.
-func (b *Broker) noteMemberChange(ctx context.Context) {
+func (b *core) noteMemberChange(ctx context.Context) {
 	b.fetches.fetchers.NoteChange(protocol.RequestFrom(ctx).ClientName())
 }
 
 // noteMember records that the connection of the request in ctx acts as a member of a consumer group. If the request
 // joined the group, joined is its arrival time, and otherwise zero. It does nothing unless cluster resets
 // (oncelog.reset.enable) are allowed.
-func (b *Broker) noteMember(ctx context.Context, group, member string, joined fetching.Stamp) {
+func (b *core) noteMember(ctx context.Context, group, member string, joined fetching.Stamp) {
 	if r := protocol.RequestFrom(ctx); r.Conn != nil && b.ResetAllowed() {
 		b.fetches.fetchers.NoteMember(r.Conn.ID, r.ClientName(), group, member, joined)
 	}
@@ -108,7 +108,7 @@ func (b *Broker) noteMember(ctx context.Context, group, member string, joined fe
 // rejoined since a cluster reset deleted all topics and groups. Its positions belong to deleted topics, and the
 // coordinator would mistake it for a consumer that uses assign(). A commit with a generation is recorded as a member's
 // request.
-func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitRequest) error {
+func (b *core) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitRequest) error {
 	if req.Generation >= 0 {
 		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
 	} else if conn := protocol.RequestFrom(ctx).Conn; conn != nil && b.fetches.fetchers.IsFormerMember(conn.ID, req.Group) {
@@ -119,7 +119,7 @@ func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitReque
 
 // noteReset notifies the fetch tracker if the metadata change from old to image was a cluster reset, which is the only
 // change that deletes __consumer_offsets while clients are connected. It is called before requests see the new image.
-func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
+func (b *core) noteReset(old *topicSet, image *cluster.Image) {
 	if !old.settings.ResetEnabled {
 		return
 	}
@@ -137,7 +137,7 @@ func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
 
 // reportFetchers adds the members that do not fetch their partitions, or the sessions of all, to a DescribeGroups
 // response, if a tagged field of the request asks for them.
-func (b *Broker) reportFetchers(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
+func (b *core) reportFetchers(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	if len(req.Groups) != 1 || !fetching.IsAsked(&req.UnknownTags) {
 		return
 	}
@@ -154,7 +154,7 @@ func (b *Broker) reportFetchers(ctx context.Context, req *kmsg.DescribeGroupsReq
 	fetching.Respond(&resp.UnknownTags, report)
 }
 
-func (b *Broker) sessionsOf(ctx context.Context, group string) (map[string]fetching.Session, error) {
+func (b *core) sessionsOf(ctx context.Context, group string) (map[string]fetching.Session, error) {
 	members, err := b.groups.ClaimsOfGroup(ctx, group)
 	sessions := map[string]fetching.Session{}
 	for _, m := range members {
@@ -163,7 +163,7 @@ func (b *Broker) sessionsOf(ctx context.Context, group string) (map[string]fetch
 	return sessions, err
 }
 
-func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fetching.Lagging, err error) {
+func (b *core) laggingMembers(ctx context.Context, group string) (lagging []fetching.Lagging, err error) {
 	members, err := b.groups.ClaimsOfGroup(ctx, group)
 	if err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fe
 // Polling, so that their next request shows whether they fetch their assigned partitions.
 //
 // An early, empty response is valid. Counting the old poll could count a member that has left.
-func (b *Broker) endPolls(ctx context.Context, lagging []fetching.Lagging) error {
+func (b *core) endPolls(ctx context.Context, lagging []fetching.Lagging) error {
 	request := fetchersRequest{Clients: map[string]bool{}, EndPolls: true}
 	for _, m := range lagging {
 		if m.Verdict == fetching.Polling {
@@ -237,7 +237,7 @@ type fetchersResponse struct {
 // fetchEvidence collects from all running brokers which partitions the given client ids fetch and which they are
 // assigned. It requests the fetches first, so that the group member behind each fetch is among the assignments, or its
 // departure among the membership changes. On error, it also returns the partial result.
-func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*fetching.Evidence, error) {
+func (b *core) fetchEvidence(ctx context.Context, clients map[string]bool) (*fetching.Evidence, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	type result struct {
@@ -263,7 +263,7 @@ func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*f
 	return fetching.NewEvidence(all), nil
 }
 
-func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) (fetching.View, error) {
+func (b *core) fetchersOf(ctx context.Context, node int32, r fetchersRequest) (fetching.View, error) {
 	if node == b.nodeID() {
 		return b.localFetchers(ctx, r)
 	}
@@ -271,7 +271,7 @@ func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) 
 	return response.View, errors.Join(err, response.Error.Err(node))
 }
 
-func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fetching.View, err error) {
+func (b *core) localFetchers(ctx context.Context, r fetchersRequest) (view fetching.View, err error) {
 	view.Now = fetching.Now()
 	if r.EndPolls {
 		b.fetches.fetchers.EndPolls(r.Clients)
@@ -293,7 +293,7 @@ func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fet
 
 // awaitsShareStart reports whether s, a client's fetching of one partition, belongs to a share group whose start offset
 // there is not chosen yet.
-func (b *Broker) awaitsShareStart(s fetching.Stream) bool {
+func (b *core) awaitsShareStart(s fetching.Stream) bool {
 	if s.Group == "" {
 		return false
 	}

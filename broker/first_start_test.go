@@ -17,7 +17,7 @@ func TestFirstRecordWaitsSixTimesForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, network, began := vfs.NewErr(vfs.NewMem()), memnet.New(), time.Now()
 		disk.SetRules(vfs.Rule{Op: vfs.OpSync, Delay: time.Second}, vfs.Rule{Op: vfs.OpSyncDir, Delay: time.Second})
-		b, err := Open(t.Context(), Config{FS: disk, Listen: network.Listen, Dial: network.Dial})
+		b, err := openCore(t.Context(), Config{FS: disk, Listen: network.Listen, Dial: network.Dial})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -49,7 +49,7 @@ func startAndStop(t *testing.T, dir string) string {
 	t.Helper()
 	var lines bytes.Buffer
 	network := memnet.New()
-	b, err := Open(t.Context(), Config{
+	b, err := openCore(t.Context(), Config{
 		Properties: map[string]string{"log.dirs": dir}, Listen: network.Listen, Dial: network.Dial,
 		Logger: slog.New(slog.NewTextHandler(&lines, nil)),
 	})

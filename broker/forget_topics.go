@@ -46,7 +46,7 @@ func (c *controller) forgetTopics(ctx context.Context) time.Duration {
 }
 
 // usedTopics returns those of the topic ids for which the broker node still has files.
-func (b *Broker) usedTopics(ctx context.Context, node int32, ids []cluster.UUID) ([]cluster.UUID, error) {
+func (b *core) usedTopics(ctx context.Context, node int32, ids []cluster.UUID) ([]cluster.UUID, error) {
 	if node == b.nodeID() {
 		return b.topicsWithFiles(ids)
 	}
@@ -66,7 +66,7 @@ type usedTopics struct {
 
 // topicsWithFiles returns those of the topic ids that have files on this broker. It syncs the data directory, so that
 // the files of the others cannot reappear after a power failure.
-func (b *Broker) topicsWithFiles(ids []cluster.UUID) (used []cluster.UUID, err error) {
+func (b *core) topicsWithFiles(ids []cluster.UUID) (used []cluster.UUID, err error) {
 	entries, err := b.cfg.FS.ReadDir(b.settings().LogDirs[0])
 	if err != nil {
 		return nil, err

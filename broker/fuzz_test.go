@@ -179,10 +179,10 @@ func fruitful() []kmsg.Request {
 }
 
 // fuzzedBroker starts a broker with its coordinators and a topic t of two partitions.
-func fuzzedBroker(t testing.TB) *Broker {
+func fuzzedBroker(t testing.TB) *core {
 	t.Helper()
 	network := memnet.New()
-	b, err := Open(context.Background(), Config{
+	b, err := openCore(context.Background(), Config{
 		Properties: map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"},
 		FS:         vfs.NewMem(), Listen: network.Listen, Dial: network.Dial,
 	})
@@ -197,7 +197,7 @@ func fuzzedBroker(t testing.TB) *Broker {
 	return b
 }
 
-func closeFuzzed(t *testing.T, b *Broker) {
+func closeFuzzed(t *testing.T, b *core) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

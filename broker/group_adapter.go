@@ -17,7 +17,7 @@ import (
 )
 
 // newGroups creates the group coordinator and connects it to this broker's metadata and settings.
-func (b *Broker) newGroups(s *settings.Broker) (*group.Coordinator, error) {
+func (b *core) newGroups(s *settings.Broker) (*group.Coordinator, error) {
 	share := group.ShareConfig{Settings: b.shareMemberSettings, States: groupStates{b.metadata, b.events, shareStore{b}}}
 	if b.strict != nil {
 		share.InitializesLate = func(ctx context.Context) bool { return !isOwnTool(ctx) }
@@ -62,7 +62,7 @@ func (t groupTopics) Deleted(id [16]byte) bool {
 }
 
 // topicNames returns the topics that the client in ctx may describe, and thus match with a regular expression.
-func (b *Broker) topicNames(ctx context.Context) []string {
+func (b *core) topicNames(ctx context.Context) []string {
 	permissions := b.permissionsOf(ctx)
 	var names []string
 	for _, t := range b.image().Topics() {
@@ -143,7 +143,7 @@ func (i topicImage) Racks(of consumer.Topic, partition int32) (racks []string) {
 }
 
 // settingsOfGroup returns the effective settings of a group.
-func (b *Broker) settingsOfGroup(group string) settings.Group {
+func (b *core) settingsOfGroup(group string) settings.Group {
 	s := b.settings()
 	if configs, _ := b.image().Configs(cluster.Resource{Type: cluster.GroupResource, Name: group}); len(configs) > 0 {
 		return settings.ForGroup(configs, s)
@@ -152,7 +152,7 @@ func (b *Broker) settingsOfGroup(group string) settings.Group {
 }
 
 // consumerSettings returns the effective configuration of a consumer group of the new protocol (KIP-848).
-func (b *Broker) consumerSettings(group string) consumer.Config {
+func (b *core) consumerSettings(group string) consumer.Config {
 	s, g := b.settings(), b.settingsOfGroup(group)
 	return consumer.Config{
 		HeartbeatInterval: g.Heartbeat, SessionTimeout: g.Session, AssignmentInterval: g.Assignment,

@@ -80,7 +80,7 @@ func TestMetricsOfTheProcess(t *testing.T) {
 	one, _ := open(t, nil)
 	other, _ := open(t, nil)
 	var asked sync.WaitGroup
-	for _, b := range []*Broker{one, other} {
+	for _, b := range []*core{one, other} {
 		asked.Go(func() {
 			w := httptest.NewRecorder()
 			b.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
@@ -111,7 +111,7 @@ func TestTimeBuckets(t *testing.T) {
 func TestServesBeyondTheContextOfItsStart(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	network := memnet.New()
-	b, err := Open(ctx, Config{FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial})
+	b, err := openCore(ctx, Config{FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

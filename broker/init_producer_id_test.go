@@ -51,7 +51,7 @@ func TestAProducerOutlivesItsCluster(t *testing.T) {
 }
 
 // newClusterWithProducer starts a broker with a fixed cluster id on an empty disk, and returns the first producer id that it gives out.
-func newClusterWithProducer(t *testing.T, first string) (*Broker, int64) {
+func newClusterWithProducer(t *testing.T, first string) (*core, int64) {
 	t.Helper()
 	properties := map[string]string{"log.dirs": "d", "cluster.id": "fixed"}
 	if first != "" {
@@ -59,7 +59,7 @@ func newClusterWithProducer(t *testing.T, first string) (*Broker, int64) {
 	}
 	network := memnet.New()
 	disk := vfs.NewErr(vfs.NewMem()) // the broker takes this for a real disk
-	b, err := Open(t.Context(), Config{Properties: properties, FS: disk, Listen: network.Listen, Dial: network.Dial})
+	b, err := openCore(t.Context(), Config{Properties: properties, FS: disk, Listen: network.Listen, Dial: network.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

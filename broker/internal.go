@@ -22,7 +22,7 @@ var coordinatorTopics = []string{offsetsTopic, txnTopic, shareTopic, registrysto
 
 // internalReplicas returns the replication factor with which one of coordinatorTopics is created under the settings s. If a setting
 // asks for that factor, it also returns the setting's name. Otherwise the default is lowered to the size of the cluster.
-func (b *Broker) internalReplicas(name string, s *settings.Broker) (factor int16, setting string) {
+func (b *core) internalReplicas(name string, s *settings.Broker) (factor int16, setting string) {
 	factor, setting = s.OffsetsReplication, "offsets.topic.replication.factor" // the schemas too
 	switch name {
 	case txnTopic:
@@ -38,7 +38,7 @@ func (b *Broker) internalReplicas(name string, s *settings.Broker) (factor int16
 }
 
 // checkInternalReplicas returns an error if a setting asks for more replicas of one of coordinatorTopics than there are brokers.
-func (b *Broker) checkInternalReplicas(name string, s *settings.Broker) error {
+func (b *core) checkInternalReplicas(name string, s *settings.Broker) error {
 	factor, setting := b.internalReplicas(name, s)
 	if brokers := len(b.image().Brokers()); setting != "" && int(factor) > brokers {
 		return fmt.Errorf("%s is %d, but the cluster has %s: start more brokers, or lower the setting",
@@ -50,7 +50,7 @@ func (b *Broker) checkInternalReplicas(name string, s *settings.Broker) error {
 // ensureInternal creates an internal topic unless it exists, and waits a limited time until this node serves its partitions.
 //
 // Errors: COORDINATOR_NOT_AVAILABLE.
-func (b *Broker) ensureInternal(ctx context.Context, name string) error {
+func (b *core) ensureInternal(ctx context.Context, name string) error {
 	if t, ok := b.topics.load().names[name]; ok && t.isFullyOpen(b.nodeID()) {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (b *Broker) ensureInternal(ctx context.Context, name string) error {
 
 // makeInternal creates the named internal topic in the metadata and returns it. If it already exists, or is created
 // concurrently, it returns the existing topic.
-func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, error) {
+func (b *core) makeInternal(ctx context.Context, name string) (cluster.Topic, error) {
 	if t, ok := b.image().Topic(name); ok {
 		return *t, nil
 	}
@@ -128,7 +128,7 @@ func (l *refusalLog) mayLog(topic string) bool {
 
 // checkInternal logs a warning for each internal topic that cannot be created with the settings s. Kafka starts with
 // such settings too, and they do no harm if the topic exists.
-func (b *Broker) checkInternal(s *settings.Broker) {
+func (b *core) checkInternal(s *settings.Broker) {
 	for _, name := range coordinatorTopics {
 		spec, err := internalSpec(name, s)
 		if err == nil {

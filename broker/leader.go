@@ -17,7 +17,7 @@ import (
 // leader that is alone in its ISR would. currentEpoch is the leader epoch that the client knows, or -1.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH.
-func (b *Broker) checkLeader(p *replication.Partition, currentEpoch int32) error {
+func (b *core) checkLeader(p *replication.Partition, currentEpoch int32) error {
 	l := p.Leadership()
 	switch {
 	case l.Leader != b.nodeID() || !l.Ready && !l.Stranded:
@@ -48,7 +48,7 @@ func awaitLeader(ctx context.Context, p *replication.Partition, timeout time.Dur
 // partitionByName returns the local replica of a partition of the named topic.
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR.
-func (b *Broker) partitionByName(name string, partition int32) (*replication.Partition, error) {
+func (b *core) partitionByName(name string, partition int32) (*replication.Partition, error) {
 	_, p, err := b.topics.load().resolve(name, cluster.UUID{}, false, partition)
 	return p, err
 }
@@ -57,7 +57,7 @@ func (b *Broker) partitionByName(name string, partition int32) (*replication.Par
 // partition in the leader epoch currentEpoch (-1 for any epoch).
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH.
-func (b *Broker) ledByName(name string, partition, currentEpoch int32) (*replication.Partition, error) {
+func (b *core) ledByName(name string, partition, currentEpoch int32) (*replication.Partition, error) {
 	p, err := b.partitionByName(name, partition)
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ type wantedLeader struct {
 
 // findLeaders queries other nodes for the leaders of partitions that have no local replica, and stores each in its
 // entry, or -1 if none is known. It is called once per response.
-func (b *Broker) findLeaders(ctx context.Context, all []wantedLeader) {
+func (b *core) findLeaders(ctx context.Context, all []wantedLeader) {
 	var topics []*topic
 	for _, one := range all {
 		if !slices.Contains(topics, one.topic) {
@@ -64,7 +64,7 @@ func (b *Broker) findLeaders(ctx context.Context, all []wantedLeader) {
 // askForLeaders queries the other replicas for the leaders of partitions whose local replica knows none, for example
 // because its disk has failed, and stores the results in the entries. Only a node that reports itself as the leader
 // counts.
-func (b *Broker) askForLeaders(ctx context.Context, all []wantedLeader) {
+func (b *core) askForLeaders(ctx context.Context, all []wantedLeader) {
 	queries, wanted := map[int32][]replication.PartitionID{}, map[int32][]*currentLeader{}
 	for _, one := range all {
 		for _, node := range b.member.Heard(one.topic.Partitions[one.partition].Replicas) {
@@ -103,7 +103,7 @@ func (e *encoder) hint(l currentLeader) {
 
 // encodeNodeEndpoints appends the last tag section of a response: the addresses of the brokers that it named as leaders
 // (NodeEndpoints).
-func (b *Broker) encodeNodeEndpoints(e *encoder, conn *protocol.Conn) {
+func (b *core) encodeNodeEndpoints(e *encoder, conn *protocol.Conn) {
 	found := b.hintedNodes(e)
 	if len(found) == 0 {
 		e.tags()
@@ -118,7 +118,7 @@ func (b *Broker) encodeNodeEndpoints(e *encoder, conn *protocol.Conn) {
 }
 
 // hintedNodes returns the brokers that the response in e has named as leaders, except unknown and fenced ones.
-func (b *Broker) hintedNodes(e *encoder) (found []*cluster.Broker) {
+func (b *core) hintedNodes(e *encoder) (found []*cluster.Broker) {
 	for _, id := range e.hintedLeaders {
 		if node, ok := b.image().Broker(id); ok && !b.member.Fenced(id) {
 			found = append(found, node)
@@ -129,7 +129,7 @@ func (b *Broker) hintedNodes(e *encoder) (found []*cluster.Broker) {
 
 // appendEndpoints appends an array with the id, address and rack of each node, using the addresses that the client of
 // conn can reach.
-func (b *Broker) appendEndpoints(e *encoder, nodes []*cluster.Broker, conn *protocol.Conn) {
+func (b *core) appendEndpoints(e *encoder, nodes []*cluster.Broker, conn *protocol.Conn) {
 	e.count(len(nodes))
 	for _, node := range nodes {
 		host, port := b.addressOn(conn, node)

@@ -33,7 +33,7 @@ func (p placedPartition) record() *cluster.Partition { return &p.topic.Partition
 // leadersOf queries all reachable replicas of the given partitions and returns each partition's leader state. The
 // report with the newest epoch wins, and for equal epochs that of the leader itself. Partitions without a known leader
 // are omitted.
-func (b *Broker) leadersOf(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
+func (b *core) leadersOf(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
 	queries := map[int32][]replication.PartitionID{}
 	for _, p := range partitions {
 		for _, node := range b.member.Heard(p.record().Replicas) {
@@ -55,7 +55,7 @@ func (b *Broker) leadersOf(ctx context.Context, partitions []placedPartition) ma
 
 // askStates queries each node in queries for the state of the listed partitions, and returns the responses by node.
 // This node may be among them. Nodes that do not respond are omitted.
-func (b *Broker) askStates(ctx context.Context, queries map[int32][]replication.PartitionID) map[int32][]peerState {
+func (b *core) askStates(ctx context.Context, queries map[int32][]replication.PartitionID) map[int32][]peerState {
 	return b.askNodes(ctx, maps.Keys(queries), "the leaders of its partitions", func(ctx context.Context, node int32) ([]peerState, error) {
 		ids := queries[node]
 		if node == b.nodeID() {
@@ -84,7 +84,7 @@ const (
 
 // handOverLocal transfers the leadership of partitions that this node leads to the requested voters. It returns one
 // result for each request.
-func (b *Broker) handOverLocal(ctx context.Context, all []handoverRequest) []kafkaerr.Remote {
+func (b *core) handOverLocal(ctx context.Context, all []handoverRequest) []kafkaerr.Remote {
 	return runForEach(ctx, all, func(ctx context.Context, y handoverRequest) error {
 		p := b.node.Partition(y.ID)
 		if p == nil {
@@ -132,7 +132,7 @@ func forEachLimited[T any](all []T, do func(T) error) []error {
 // askLeaders sends each node its list of requests in one peer call of type what, and returns one error per request, by
 // node. For this node it calls local instead. All requests to a node that does not respond fail with NETWORK_EXCEPTION.
 func askLeaders[Q any](
-	ctx context.Context, b *Broker, what byte, requests map[int32][]Q, local func(context.Context, []Q) []kafkaerr.Remote,
+	ctx context.Context, b *core, what byte, requests map[int32][]Q, local func(context.Context, []Q) []kafkaerr.Remote,
 ) map[int32][]error {
 	return gather(maps.Keys(requests), func(node int32) ([]error, bool) {
 		all := requests[node]
@@ -158,7 +158,7 @@ func askLeaders[Q any](
 //
 // Errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, and REQUEST_TIMED_OUT if the election may still succeed.
 // Source: ReplicationControlManager.electLeader.
-func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartition) []error {
+func (b *core) electPreferred(ctx context.Context, partitions []placedPartition) []error {
 	states := b.leadersOf(ctx, partitions)
 	each := make([]error, len(partitions))
 	yields, requested := map[int32][]handoverRequest{}, map[int32][]int{}
@@ -195,7 +195,7 @@ func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartitio
 // awaitPreferred waits until the elections of the partitions with the indexes in pending have ended, or ctx is done, and
 // stores their results at the same indexes of each. before has the leaders from before the elections. After a success,
 // the next Metadata request reports the new leader.
-func (b *Broker) awaitPreferred(
+func (b *core) awaitPreferred(
 	ctx context.Context, partitions []placedPartition, pending []int, before map[replication.PartitionID]peerState, each []error,
 ) {
 	for len(pending) > 0 {
@@ -226,7 +226,7 @@ func (b *Broker) awaitPreferred(
 const handoverTime = 5 * time.Second
 
 // handOver transfers this node's leaderships to other nodes before it stops (Kafka's controlled shutdown).
-func (b *Broker) handOver(ctx context.Context) {
+func (b *core) handOver(ctx context.Context) {
 	if b.node == nil || ctx.Err() != nil {
 		return
 	}

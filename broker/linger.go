@@ -23,7 +23,7 @@ const lingerPoll = 5 * time.Millisecond
 // linger keeps serving for lingerTime, so that busy clients get NOT_COORDINATOR or
 // NOT_LEADER_OR_FOLLOWER instead of a refused connection. It returns earlier once no client is
 // connected, the other brokers have no majority, or ctx is done.
-func (b *Broker) linger(ctx context.Context) {
+func (b *core) linger(ctx context.Context) {
 	end := time.Now().Add(lingerTime)
 	for b.server.Connections() > 0 && b.othersHaveMajority() && sleep.For(ctx, lingerPoll) {
 		if !time.Now().Before(end) {
@@ -35,7 +35,7 @@ func (b *Broker) linger(ctx context.Context) {
 
 // othersHaveMajority reports whether a majority of the metadata's voters remains without this
 // broker, and without others that are stopping.
-func (b *Broker) othersHaveMajority() bool {
+func (b *core) othersHaveMajority() bool {
 	voters := b.metadata.Group().Voters()
 	remaining := slices.DeleteFunc(slices.Clone(voters), func(node int32) bool {
 		return node == b.nodeID() || !b.node.Hears(node) || b.node.IsStopping(node)
@@ -45,6 +45,6 @@ func (b *Broker) othersHaveMajority() bool {
 
 // isFencedOrStopping reports whether new partitions should avoid a broker. Metadata still lists a stopping broker, but a
 // partition on it would soon be offline. Source: BrokerHeartbeatManager.UsableBrokerIterator.
-func (b *Broker) isFencedOrStopping(node int32) bool {
+func (b *core) isFencedOrStopping(node int32) bool {
 	return b.member.Fenced(node) || b.node.IsStopping(node) || b.isClosing() && node == b.nodeID()
 }

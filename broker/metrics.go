@@ -27,7 +27,7 @@ type topicCounters struct{ messagesIn, bytesIn, bytesOut prometheus.Counter }
 //
 // Counting takes no lock. Values that derive from the broker's state are read at scrape time (Collect).
 type metrics struct {
-	b *Broker
+	b *core
 
 	messagesIn, bytesIn, bytesOut *prometheus.CounterVec
 	unclean, followerBytesOut     prometheus.Counter
@@ -35,7 +35,7 @@ type metrics struct {
 	times                         [server.MaxKey]requestTimes
 }
 
-func newMetrics(b *Broker) *metrics {
+func newMetrics(b *core) *metrics {
 	perTopic := func(name, help string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kafka_server_brokertopicmetrics_" + name + "_total", Help: help}, []string{"topic"})
 	}
@@ -130,24 +130,24 @@ func (t *requestTimes) summary() (count uint64, sum float64, quantiles map[float
 // A gauge is a value that is read from the broker's state at scrape time.
 type gauge struct {
 	desc *prometheus.Desc
-	read func(*Broker) float64
+	read func(*core) float64
 }
 
-func newGauge(name, help string, read func(*Broker) float64) gauge {
+func newGauge(name, help string, read func(*core) float64) gauge {
 	return gauge{prometheus.NewDesc(name, help, nil, nil), read}
 }
 
 var gauges = []gauge{
-	newGauge("kafka_server_replicamanager_partitioncount", "Replicas on this broker.", func(b *Broker) float64 { return float64(b.replicas().all) }),
-	newGauge("kafka_server_replicamanager_leadercount", "Partitions that this broker leads.", func(b *Broker) float64 { return float64(b.replicas().led) }),
-	newGauge("kafka_server_replicamanager_offlinereplicacount", "Replicas that could not be opened.", func(b *Broker) float64 { return float64(b.replicas().offline) }),
-	newGauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here with fewer replicas in sync than they have.", func(b *Broker) float64 { return float64(b.replicas().under) }),
-	newGauge("kafka_controller_kafkacontroller_globaltopiccount", "Topics of the cluster.", func(b *Broker) float64 { return float64(len(b.image().Topics())) }),
-	newGauge("oncelog_connections", "Open client connections.", func(b *Broker) float64 { return float64(b.server.Connections()) }),
+	newGauge("kafka_server_replicamanager_partitioncount", "Replicas on this broker.", func(b *core) float64 { return float64(b.replicas().all) }),
+	newGauge("kafka_server_replicamanager_leadercount", "Partitions that this broker leads.", func(b *core) float64 { return float64(b.replicas().led) }),
+	newGauge("kafka_server_replicamanager_offlinereplicacount", "Replicas that could not be opened.", func(b *core) float64 { return float64(b.replicas().offline) }),
+	newGauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here with fewer replicas in sync than they have.", func(b *core) float64 { return float64(b.replicas().under) }),
+	newGauge("kafka_controller_kafkacontroller_globaltopiccount", "Topics of the cluster.", func(b *core) float64 { return float64(len(b.image().Topics())) }),
+	newGauge("oncelog_connections", "Open client connections.", func(b *core) float64 { return float64(b.server.Connections()) }),
 	newGauge("oncelog_fetch_sessions", "Incremental fetch sessions held.",
-		func(b *Broker) float64 { return float64(b.fetches.sessions.count()) }),
-	newGauge("oncelog_forgetful_votes", "Replicas here that voted although a power failure or a new disk may have cost them entries, because too few others were left.", func(b *Broker) float64 { return float64(b.node.UncleanVotes()) }),
-	newGauge("oncelog_ready", "1 when a produce would succeed.", func(b *Broker) float64 {
+		func(b *core) float64 { return float64(b.fetches.sessions.count()) }),
+	newGauge("oncelog_forgetful_votes", "Replicas here that voted although a power failure or a new disk may have cost them entries, because too few others were left.", func(b *core) float64 { return float64(b.node.UncleanVotes()) }),
+	newGauge("oncelog_ready", "1 when a produce would succeed.", func(b *core) float64 {
 		if b.Ready() {
 			return 1
 		}
@@ -227,7 +227,7 @@ func (m *metrics) collectPartitions(out chan<- prometheus.Metric) {
 // replicaCounts counts this broker's replicas: all, led, offline and under-replicated.
 type replicaCounts struct{ all, led, offline, under int }
 
-func (b *Broker) replicas() replicaCounts {
+func (b *core) replicas() replicaCounts {
 	var c replicaCounts
 	for _, t := range b.topics.load().names {
 		for i, p := range t.partitions {

@@ -20,7 +20,7 @@ type topicCounters struct{ bytesOut counter }
 
 func (*topicCounters) produced(record.Batch) {}
 
-func newMetrics(*Broker) *metrics { return &metrics{} }
+func newMetrics(*core) *metrics { return &metrics{} }
 
 func (*metrics) topic(string) topicCounters    { return topicCounters{} }
 func (*metrics) forget(string)                 {}

@@ -84,7 +84,7 @@ type fileCapacity struct {
 
 // localFileCapacity returns how many more files this broker can open for partitions. If that is unknown, or the files
 // are in memory, the result is unlimited (math.MaxInt32).
-func (b *Broker) localFileCapacity() fileCapacity {
+func (b *core) localFileCapacity() fileCapacity {
 	capacity := fileCapacity{Process: thisProcess, Free: math.MaxInt32, Limit: math.MaxInt32, node: b.nodeID()}
 	if _, inMemory := b.cfg.FS.(*vfs.Mem); inMemory {
 		return capacity
@@ -103,10 +103,10 @@ func (b *Broker) localFileCapacity() fileCapacity {
 }
 
 // assignedReplicas returns the number of replicas that the metadata assigns to this node.
-func (b *Broker) assignedReplicas() int { return b.replicasOn(b.nodeID()) }
+func (b *core) assignedReplicas() int { return b.replicasOn(b.nodeID()) }
 
 // replicasOn returns the number of replicas that the metadata assigns to a node.
-func (b *Broker) replicasOn(node int32) (count int) {
+func (b *core) replicasOn(node int32) (count int) {
 	for _, t := range b.image().Topics() {
 		one := topic{Topic: t}
 		for i := range t.Partitions {
@@ -131,7 +131,7 @@ func (s *topicSet) replicasWithFiles() (count int) {
 }
 
 // fileCapacities returns the free file descriptors of all running brokers, this one last, or nil if this broker has no limit.
-func (b *Broker) fileCapacities(ctx context.Context) []fileCapacity {
+func (b *core) fileCapacities(ctx context.Context) []fileCapacity {
 	here := b.localFileCapacity()
 	if here.Free == math.MaxInt32 {
 		return nil
@@ -163,7 +163,7 @@ func checkFileCapacities(capacities []fileCapacity, partitions, replicas int) er
 
 // remoteFileCapacities queries the other running brokers for their free file descriptors. A broker that does not
 // respond counts as unlimited.
-func (b *Broker) remoteFileCapacities(ctx context.Context) (capacities []fileCapacity) {
+func (b *core) remoteFileCapacities(ctx context.Context) (capacities []fileCapacity) {
 	if !b.plan.Joins {
 		return nil
 	}

@@ -37,7 +37,7 @@ type fileReservations struct {
 // never nil, after it has tried to add the partitions to the metadata.
 //
 // Errors: POLICY_VIOLATION.
-func (b *Broker) reserveFiles(ctx context.Context, g *growth) (release func(), err error) {
+func (b *core) reserveFiles(ctx context.Context, g *growth) (release func(), err error) {
 	r := &b.fileReservations
 	release = func() {
 		r.mu.Lock()
@@ -72,7 +72,7 @@ func (b *Broker) reserveFiles(ctx context.Context, g *growth) (release func(), e
 
 // reservedReplicasLocked returns the number of admitted replicas that the metadata does not have yet, except those of
 // one topic. Concurrent requests for the same topic overlap, so only the largest of them counts.
-func (b *Broker) reservedReplicasLocked(except string) (replicas int) {
+func (b *core) reservedReplicasLocked(except string) (replicas int) {
 	largest := map[string]int{}
 	for _, g := range b.fileReservations.pending {
 		if t, exists := b.image().Topic(g.topic); g.topic != except && (!exists || len(t.Partitions) == g.from) {
@@ -94,7 +94,7 @@ var startingFiles atomic.Int64
 // reserveFilesAtStart returns an error if the process cannot open the replicas in the data directory. It logs a warning
 // if it can, but the replicas in the metadata leave too few files for connections. Call it before any of them is opened,
 // and call release, which is never nil, when the start has ended.
-func (b *Broker) reserveFilesAtStart() (release func(), err error) {
+func (b *core) reserveFilesAtStart() (release func(), err error) {
 	release = func() {}
 	if b.assignedReplicas() == 0 {
 		return release, nil
@@ -122,7 +122,7 @@ func (b *Broker) reserveFilesAtStart() (release func(), err error) {
 }
 
 // storedReplicas returns the number of directories in the data directory that belong to partitions of existing topics.
-func (b *Broker) storedReplicas() (count int, err error) {
+func (b *core) storedReplicas() (count int, err error) {
 	entries, err := b.cfg.FS.ReadDir(b.dir)
 	for _, entry := range entries {
 		id, ok := parsePartitionDir(entry.Name())

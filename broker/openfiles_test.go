@@ -102,7 +102,7 @@ func TestRefusedInternalTopicNamesTheLimit(t *testing.T) {
 	}
 	defer logFile.Close()
 	network := memnet.New()
-	b, err := Open(t.Context(), Config{
+	b, err := openCore(t.Context(), Config{
 		Properties: map[string]string{"log.dirs": t.TempDir()}, FS: vfs.OS, Listen: network.Listen, Dial: network.Dial,
 		Logger: slog.New(slog.NewTextHandler(logFile, nil)),
 	})
@@ -158,7 +158,7 @@ func TestOpenFilesAreCounted(t *testing.T) {
 }
 
 // pretendOpenFiles makes b see these numbers as the open files of its process, and their limit.
-func pretendOpenFiles(b *Broker, open, limit int) {
+func pretendOpenFiles(b *core, open, limit int) {
 	b.fileCounter.read = func() (int, int, error) { return open, limit, nil }
 	b.fileCounter.forget()
 }

@@ -60,7 +60,7 @@ const (
 
 // servePeer handles a call from the broker from and returns the encoded response. The first byte of body selects the
 // type of call. It blocks until this broker has started far enough to serve calls.
-func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte, error) {
+func (b *core) servePeer(ctx context.Context, from int32, body []byte) ([]byte, error) {
 	if len(body) > 0 && body[0] == peerOpened && !b.life.following.Load() {
 		return nil, fmt.Errorf("node %d is starting", b.nodeID())
 	}
@@ -187,7 +187,7 @@ func handlePeerCall[Q, A any](body []byte, handle func(Q) A) ([]byte, error) {
 // askPeer sends request as JSON to another broker, in a call of type what, and returns the decoded response.
 //
 // Errors: NETWORK_EXCEPTION if the call fails.
-func (b *Broker) askPeer[A any](ctx context.Context, node int32, what byte, request any) (response A, err error) {
+func (b *core) askPeer[A any](ctx context.Context, node int32, what byte, request any) (response A, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return response, err
@@ -202,7 +202,7 @@ func (b *Broker) askPeer[A any](ctx context.Context, node int32, what byte, requ
 
 // askNodes calls ask concurrently for each node, which may include this one, with a timeout of remoteStateTimeout. It
 // returns the successful results by node. Failures are logged, with about as the subject.
-func (b *Broker) askNodes[A any](
+func (b *core) askNodes[A any](
 	ctx context.Context, nodes iter.Seq[int32], about string, ask func(context.Context, int32) (A, error),
 ) map[int32]A {
 	ctx, cancel := context.WithTimeout(ctx, remoteStateTimeout)
@@ -217,7 +217,7 @@ func (b *Broker) askNodes[A any](
 }
 
 // notifyPeers sends a call that has no result to the other running brokers, and waits for them as askNodes does.
-func (b *Broker) notifyPeers(ctx context.Context, what byte, about string, request any) {
+func (b *core) notifyPeers(ctx context.Context, what byte, about string, request any) {
 	running := slices.DeleteFunc(b.peers(), func(node int32) bool { return !b.node.Hears(node) })
 	b.askNodes(ctx, slices.Values(running), about, func(ctx context.Context, node int32) (struct{}, error) {
 		return b.askPeer[struct{}](ctx, node, what, request)
@@ -244,7 +244,7 @@ func gather[A any](nodes iter.Seq[int32], ask func(node int32) (result A, ok boo
 }
 
 // forwardChange sends an encoded metadata change to node, the metadata's leader, and returns its response.
-func (b *Broker) forwardChange(ctx context.Context, node int32, request []byte) ([]byte, error) {
+func (b *core) forwardChange(ctx context.Context, node int32, request []byte) ([]byte, error) {
 	return b.node.Call(ctx, node, append([]byte{peerChange}, request...))
 }
 
@@ -255,7 +255,7 @@ func (t *topic) isHere(partition int, self int32) bool {
 
 // inSync returns the in-sync replicas of a partition as this node knows them. A node that is not the leader
 // approximates them by the replicas whose nodes it is in contact with.
-func (b *Broker) inSync(t *topic, partition int) []int32 {
+func (b *core) inSync(t *topic, partition int) []int32 {
 	p := t.partitions[partition]
 	if p != nil && p.Leadership().Ready {
 		return p.InSync()
@@ -267,7 +267,7 @@ func (b *Broker) inSync(t *topic, partition int) []int32 {
 }
 
 // controllerID returns the id of the node that leads the metadata, or this node's id while no leader is known.
-func (b *Broker) controllerID() int32 {
+func (b *core) controllerID() int32 {
 	if leader := b.metadata.Leader(); leader >= 0 {
 		return leader
 	}

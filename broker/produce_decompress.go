@@ -36,7 +36,7 @@ func newDecompressions() decompressions {
 }
 
 // warnOfLargeBatch logs a warning if batch was rejected with err only because the container has too little memory.
-func (b *Broker) warnOfLargeBatch(topic string, batch record.Batch, limits record.Limits, err error) {
+func (b *core) warnOfLargeBatch(topic string, batch record.Batch, limits record.Limits, err error) {
 	fitsTopic := limits.MaxBytes == 0 || len(batch) <= limits.MaxBytes
 	if limits.Decompressed < maxDecompressed && fitsTopic && errors.Is(err, kerr.MessageTooLarge) {
 		b.server.LogLimited(slog.LevelWarn, "a batch is too large after decompression for "+memory.Current().Cause()+

@@ -14,7 +14,7 @@ import (
 
 // appendAcrossTerms appends the batch of p, and sets p.done and p.err. If the partition's only voter is between two of its own
 // terms, the batch waits for the next one, for at most the request's timeout.
-func (b *Broker) appendAcrossTerms(ctx context.Context, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
+func (b *core) appendAcrossTerms(ctx context.Context, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
 	began, timeout := time.Now(), time.Duration(req.TimeoutMillis)*time.Millisecond
 	awaitLeader(ctx, p.partition, timeout)
 	for {

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-func askQuorum(t *testing.T, b *Broker, topic string, partition int32) kmsg.DescribeQuorumResponseTopicPartition {
+func askQuorum(t *testing.T, b *core, topic string, partition int32) kmsg.DescribeQuorumResponseTopicPartition {
 	t.Helper()
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Version = 2

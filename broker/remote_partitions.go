@@ -33,7 +33,7 @@ func (t *topic) partitionID(i int) replication.PartitionID {
 
 // remotePartitionStates returns the states of those partitions of topics that have no usable replica on this node. It
 // queries one other replica of each, with one call per node, and then the next replica of those that still have no known leader.
-func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) map[replication.PartitionID]partitionState {
+func (b *core) remotePartitionStates(ctx context.Context, topics ...*topic) map[replication.PartitionID]partitionState {
 	found := map[replication.PartitionID]partitionState{}
 	unasked := map[replication.PartitionID][]int32{}
 	for _, t := range topics {
@@ -65,7 +65,7 @@ func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) ma
 
 // askNextReplicas removes the first node of each partition from unasked, and stores the state that it reports in found. It
 // deletes the partitions from unasked that have a leader or no further node.
-func (b *Broker) askNextReplicas(
+func (b *core) askNextReplicas(
 	ctx context.Context, unasked map[replication.PartitionID][]int32, found map[replication.PartitionID]partitionState,
 ) {
 	queries := map[int32][]replication.PartitionID{}
@@ -103,7 +103,7 @@ func replicaHolders(p *cluster.Partition) []int32 {
 
 // localPeerStates returns this node's view of the leader, epoch and in-sync replicas of each partition, for another
 // node's remotePartitionStates.
-func (b *Broker) localPeerStates(ids []replication.PartitionID) []peerState {
+func (b *core) localPeerStates(ids []replication.PartitionID) []peerState {
 	set := b.topics.load()
 	results := make([]peerState, len(ids))
 	for i, id := range ids {
@@ -133,7 +133,7 @@ type awaitServedRequest struct {
 // topic exists may contact any of them. This node's metadata must have had the topic; its deletion ends the wait without an error.
 //
 // Errors: KAFKA_STORAGE_ERROR if a node cannot open a partition.
-func (b *Broker) awaitServed(ctx context.Context, id cluster.UUID, partitions int) error {
+func (b *core) awaitServed(ctx context.Context, id cluster.UUID, partitions int) error {
 	request := awaitServedRequest{id, partitions, b.image().Offset}
 	if err := b.topics.waitReady(ctx, request); err != nil || !b.plan.Joins {
 		return err
@@ -168,7 +168,7 @@ type grownTopic struct {
 const maxAwaitedTopics = 32
 
 // awaitAllServed calls awaitServed for each topic without an error, and stores its error there. A timeout is no error.
-func (b *Broker) awaitAllServed(ctx context.Context, all []grownTopic) {
+func (b *core) awaitAllServed(ctx context.Context, all []grownTopic) {
 	for chunk := range slices.Chunk(all, maxAwaitedTopics) {
 		var tasks server.Tasks
 		for i := range chunk {
@@ -181,7 +181,7 @@ func (b *Broker) awaitAllServed(ctx context.Context, all []grownTopic) {
 }
 
 // peers returns the ids of the other registered brokers.
-func (b *Broker) peers() (nodes []int32) {
+func (b *core) peers() (nodes []int32) {
 	for _, node := range b.image().Brokers() {
 		if node.ID != b.nodeID() {
 			nodes = append(nodes, node.ID)
@@ -191,13 +191,13 @@ func (b *Broker) peers() (nodes []int32) {
 }
 
 // heardPeers returns the ids of the other brokers that this one is in contact with.
-func (b *Broker) heardPeers() []int32 {
+func (b *core) heardPeers() []int32 {
 	return b.member.Heard(b.peers())
 }
 
 // leaderOf returns the id of a partition's leader, or -1 if none is known. It queries another node if there is no usable
 // local replica.
-func (b *Broker) leaderOf(ctx context.Context, t *topic, partition int32) int32 {
+func (b *core) leaderOf(ctx context.Context, t *topic, partition int32) int32 {
 	if t.isUsable(int(partition)) {
 		return t.partitions[partition].Leadership().Serving()
 	}

@@ -11,21 +11,11 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// ResetAllowed reports whether Reset and Clear are enabled (oncelog.reset.enable).
-func (b *Broker) ResetAllowed() bool { return b.settings().ResetEnabled }
+// ResetAllowed implements [Broker.ResetAllowed].
+func (b *core) ResetAllowed() bool { return b.settings().ResetEnabled }
 
-// Reset returns the cluster to the state of a new one while clients stay connected, for use between two tests. It
-// deletes all topics, including the internal ones, so no group, transaction or producer state remains. Dynamic broker
-// configs, quotas, transaction.version and share.version return to their values at the first start.
-//
-// Producer ids are not reused, so an old producer cannot be mistaken for a new one. Clients get the errors that Kafka
-// returns for a deleted topic, and members of groups get UNKNOWN_MEMBER_ID. Requests that still wait on a
-// connection which its client has closed are discarded.
-//
-// Reset returns once no running broker serves the old data. Files are removed afterwards.
-//
-// Errors: ErrResetDisabled; ErrClosed; NOT_CONTROLLER if no majority of the brokers is running.
-func (b *Broker) Reset(ctx context.Context) error {
+// Reset implements [Broker.Reset].
+func (b *core) Reset(ctx context.Context) error {
 	if !b.ResetAllowed() {
 		return ErrResetDisabled
 	}
@@ -53,7 +43,7 @@ func (b *Broker) Reset(ctx context.Context) error {
 
 // beginReset makes this broker discard the requests that clients have left behind when they disconnected, and the late
 // changes of the strict mode.
-func (b *Broker) beginReset(ctx context.Context) {
+func (b *core) beginReset(ctx context.Context) {
 	if s := b.life.server.Load(); s != nil {
 		s.DropClosed(ctx)
 	}
@@ -65,7 +55,7 @@ func (b *Broker) beginReset(ctx context.Context) {
 // awaitPeersAt waits until the other brokers have applied the metadata up to offset, and returns an error for each
 // reachable one that has not. A broker that is out of contact gets a short wait, because it may be returning; one that
 // is down catches up later.
-func (b *Broker) awaitPeersAt(ctx context.Context, offset int64) error {
+func (b *core) awaitPeersAt(ctx context.Context, offset int64) error {
 	behind := gather(slices.Values(b.peers()), func(node int32) (error, bool) {
 		heard, timeout := b.node.Hears(node), peerWaitTime
 		if !heard {
@@ -88,7 +78,7 @@ type servedRequest struct {
 
 // awaitOffset waits at most peerWaitTime until this node has applied the metadata up to atLeast, and returns the offset
 // that it has reached.
-func (b *Broker) awaitOffset(ctx context.Context, atLeast int64) int64 {
+func (b *core) awaitOffset(ctx context.Context, atLeast int64) int64 {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	_ = b.topics.wait(ctx, func(s *topicSet) bool { return s.image.Offset >= atLeast }) // the result shows whether it was reached

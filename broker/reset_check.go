@@ -19,10 +19,8 @@ import (
 // loadFiles is the number of file descriptors that are reserved for the connections that write the topics after a reset.
 const loadFiles = 8
 
-// CheckAfterReset returns an error if the broker's own client (see Access) could not create these topics after a Reset,
-// or could not write to them. For the coordinators' topics, only the name is used. index is the position in topics that
-// the error is about, or -1.
-func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics []NewTopic) (index int, err error) {
+// CheckAfterReset implements [Broker.CheckAfterReset].
+func (b *core) CheckAfterReset(ctx context.Context, rules TopicRules, topics []NewTopic) (index int, err error) {
 	if !b.ResetAllowed() {
 		return -1, ErrResetDisabled
 	}
@@ -50,7 +48,7 @@ func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics [
 
 // checkOwnPermissions returns an error if the broker's own client depends on ACLs, which a reset deletes. That is the
 // case if an authorizer denies by default and the client is not a super user.
-func (b *Broker) checkOwnPermissions() error {
+func (b *core) checkOwnPermissions() error {
 	if !b.authorizer.DeniesByDefault() {
 		return nil
 	}
@@ -74,7 +72,7 @@ func (b *Broker) checkOwnPermissions() error {
 }
 
 // specAfterReset returns the spec with which t would be created under the settings s.
-func (b *Broker) specAfterReset(s *settings.Broker, t NewTopic) (cluster.TopicSpec, error) {
+func (b *core) specAfterReset(s *settings.Broker, t NewTopic) (cluster.TopicSpec, error) {
 	if slices.Contains(coordinatorTopics, t.Name) && t.Replicas == 0 {
 		if err := b.checkInternalReplicas(t.Name, s); err != nil {
 			return cluster.TopicSpec{}, fmt.Errorf("%s cannot be created: %w", t.Name, err)
@@ -102,7 +100,7 @@ func (b *Broker) specAfterReset(s *settings.Broker, t NewTopic) (cluster.TopicSp
 
 // checkReplicas returns an error unless the cluster has enough brokers for the topic's replication factor, and enough
 // of them are running for its min.insync.replicas. It waits briefly for missing brokers.
-func (b *Broker) checkReplicas(ctx context.Context, s *settings.Broker, spec cluster.TopicSpec, brokers int) error {
+func (b *core) checkReplicas(ctx context.Context, s *settings.Broker, spec cluster.TopicSpec, brokers int) error {
 	if spec.ReplicationFactor < 1 || int(spec.ReplicationFactor) > brokers {
 		return fmt.Errorf("topic %s would have %d replicas (default.replication.factor), but the cluster has %s",
 			spec.Name, spec.ReplicationFactor, phrase.Count(brokers, "broker"))
@@ -123,7 +121,7 @@ func (b *Broker) checkReplicas(ctx context.Context, s *settings.Broker, spec clu
 
 // fileCapacitiesAfterReset estimates the free file descriptors of each running broker after a Reset, which frees those
 // of the current topics. It returns nil if this broker has no limit.
-func (b *Broker) fileCapacitiesAfterReset(ctx context.Context) []fileCapacity {
+func (b *core) fileCapacitiesAfterReset(ctx context.Context) []fileCapacity {
 	b.fileCounter.forget() // a cached count may predate the opening of the current topics
 	defer b.fileCounter.forget()
 	capacities, replicas := b.fileCapacities(ctx), 0

@@ -14,11 +14,8 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// ExchangeSchemas lets a schema registry in this process read records of the topic _schemas and append its own. It
-// forwards the request to the topic's leader, which may be another broker. The first append creates the topic.
-//
-// Errors: COORDINATOR_NOT_AVAILABLE if no leader responded in time. The records may have been stored nevertheless.
-func (b *Broker) ExchangeSchemas(ctx context.Context, r registrystore.Request) (registrystore.Answer, error) {
+// ExchangeSchemas implements [Broker.ExchangeSchemas].
+func (b *core) ExchangeSchemas(ctx context.Context, r registrystore.Request) (registrystore.Answer, error) {
 	if _, exists := b.image().Topic(registrystore.Topic); !exists && len(r.Append) == 0 {
 		return registrystore.Answer{}, nil
 	}
@@ -43,7 +40,7 @@ type schemasResponse struct {
 
 // exchangeSchemasOnce makes one attempt to read and append the records of _schemas that r asks for: it creates the
 // topic if necessary, sends r to the leader that this node knows, and returns the answer.
-func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Request) (registrystore.Answer, error) {
+func (b *core) exchangeSchemasOnce(ctx context.Context, r registrystore.Request) (registrystore.Answer, error) {
 	if err := b.ensureInternal(ctx, registrystore.Topic); err != nil {
 		return registrystore.Answer{}, err
 	}
@@ -59,7 +56,7 @@ func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Reques
 }
 
 // serveSchemas handles a schema registry request that another broker has forwarded to this one, the leader of _schemas.
-func (b *Broker) serveSchemas(ctx context.Context, r registrystore.Request) schemasResponse {
+func (b *core) serveSchemas(ctx context.Context, r registrystore.Request) schemasResponse {
 	result, err := b.schemas.Do(ctx, r)
 	return schemasResponse{result, kafkaerr.ToRemote(err)}
 }
@@ -71,7 +68,7 @@ func canExpire(c log.Config) bool {
 
 // keepSchemas sets cleanup.policy=compact on _schemas whenever that topic's settings would let schemas expire, until
 // ctx is done. Every broker does this, because a registry can run in any process and is inactive between requests.
-func (b *Broker) keepSchemas(ctx context.Context) {
+func (b *core) keepSchemas(ctx context.Context) {
 	expires := func(set *topicSet) bool {
 		t, ok := set.names[registrystore.Topic]
 		return ok && t.schemasExpire

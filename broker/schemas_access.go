@@ -16,12 +16,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// AdmitToSchemas returns an error unless the HTTP request r may read the schemas or, if change is set, modify them. The
-// sender authenticates as clients of the first listener do: with a user name and a password (Basic), a token (Bearer)
-// or a certificate. It needs the permission to read or write the topic _schemas.
-//
-// Errors: SASL_AUTHENTICATION_FAILED, TOPIC_AUTHORIZATION_FAILED.
-func (b *Broker) AdmitToSchemas(r *http.Request, change bool) error {
+// AdmitToSchemas implements [Broker.AdmitToSchemas].
+func (b *core) AdmitToSchemas(r *http.Request, change bool) error {
 	e := b.endpoints.At(0)
 	who := acl.Subject{Principal: protocol.Anonymous}
 	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {

@@ -21,7 +21,7 @@ import (
 )
 
 // newShareLeader creates the component that delivers records of this broker's partitions to share groups.
-func (b *Broker) newShareLeader() *share.Leader {
+func (b *core) newShareLeader() *share.Leader {
 	return share.NewLeader(share.Config{
 		Store: shareStore{b}, Settings: b.shareSettings, MaxSessions: func() int { return int(b.settings().ShareMaxSessions) },
 		Stopping: b.life.closed, Logger: b.logger, Events: b.events, DeadLetters: deadLetters{b},
@@ -30,7 +30,7 @@ func (b *Broker) newShareLeader() *share.Leader {
 
 // deliveryCause returns an event that describes the request in ctx, as the template for the events of share groups. It
 // returns nil if events are not recorded.
-func (b *Broker) deliveryCause(ctx context.Context) *event.Event {
+func (b *core) deliveryCause(ctx context.Context) *event.Event {
 	if !b.events.On() {
 		return nil
 	}
@@ -44,7 +44,7 @@ const longestMemberID = 36
 // without it lacks it until its level is raised.
 //
 // Errors: UNSUPPORTED_VERSION.
-func (b *Broker) requireShareGroups() error {
+func (b *core) requireShareGroups() error {
 	if b.image().Feature(cluster.ShareVersion) < 1 {
 		return kerr.UnsupportedVersion
 	}
@@ -55,7 +55,7 @@ func (b *Broker) requireShareGroups() error {
 // Read permission on the group, and returns both ids.
 //
 // Errors: UNSUPPORTED_VERSION until share.version 1 is finalized, INVALID_REQUEST, GROUP_AUTHORIZATION_FAILED.
-func (b *Broker) shareMember(p *access.Permissions, groupID, memberID *string) (group, member string, err error) {
+func (b *core) shareMember(p *access.Permissions, groupID, memberID *string) (group, member string, err error) {
 	if err := b.requireShareGroups(); err != nil {
 		return "", "", err
 	}
@@ -75,7 +75,7 @@ func (b *Broker) shareMember(p *access.Permissions, groupID, memberID *string) (
 // groups. Only a leader that can reach its majority may: with two leaders, two members could acquire the same record.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER.
-func (b *Broker) shareLeader(p *replication.Partition) (currentLeader, error) {
+func (b *core) shareLeader(p *replication.Partition) (currentLeader, error) {
 	l := p.Leadership()
 	switch {
 	case l.Ready && !p.Fenced():
@@ -87,7 +87,7 @@ func (b *Broker) shareLeader(p *replication.Partition) (currentLeader, error) {
 }
 
 // shareLeaderFor is shareLeader for a request of a member. A refusal keeps the locks of key, its group's partition, from expiring.
-func (b *Broker) shareLeaderFor(key delivery.Key, p *replication.Partition) (currentLeader, error) {
+func (b *core) shareLeaderFor(key delivery.Key, p *replication.Partition) (currentLeader, error) {
 	leader, err := b.shareLeader(p)
 	if err != nil {
 		b.shares.NoteRefusal(key)
@@ -111,7 +111,7 @@ type shareAck struct {
 // acknowledge starts to apply and store a share group member's acknowledgements. In each element of all it sets err on
 // failure, or else the channel stored, which awaitStored waits for. renews is the request's IsRenewAck. The records are
 // not redelivered until the change is stored.
-func (b *Broker) acknowledge(ctx context.Context, p *access.Permissions, group, member string, all []shareAck, renews bool) {
+func (b *core) acknowledge(ctx context.Context, p *access.Permissions, group, member string, all []shareAck, renews bool) {
 	var away []wantedLeader
 	set, cause := b.topics.load(), b.deliveryCause(ctx)
 	for i := range all {
@@ -159,7 +159,7 @@ func awaitStored(ctx context.Context, all []shareAck) {
 
 // shareMemberSettings returns the effective membership settings of a share group: heartbeat interval, session timeout,
 // assignment interval and maximum size.
-func (b *Broker) shareMemberSettings(group string) consumer.Config {
+func (b *core) shareMemberSettings(group string) consumer.Config {
 	g := b.settingsOfGroup(group)
 	return consumer.Config{
 		HeartbeatInterval:  g.Share.Heartbeat,
@@ -170,7 +170,7 @@ func (b *Broker) shareMemberSettings(group string) consumer.Config {
 }
 
 // shareSettings returns the effective settings for delivering records to a share group.
-func (b *Broker) shareSettings(group string) share.Settings {
+func (b *core) shareSettings(group string) share.Settings {
 	g := b.settingsOfGroup(group)
 	return share.Settings{
 		LockDuration:  g.Share.Lock,

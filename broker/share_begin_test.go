@@ -38,7 +38,7 @@ func (s *sharer) pause() {
 // A share group's start offset is fixed once it has acquired its first record. Until then, share.auto.offset.reset
 // applies again whenever all members have left and one returns.
 func TestShareGroupBeginsAnewUntilItHasRecords(t *testing.T) {
-	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		anna := member("anna")
 		begin := func(group string) {
 			anna.group = group
@@ -86,7 +86,7 @@ func (s *unwritableStore) Write(ctx context.Context, key delivery.Key, u deliver
 // A share group keeps its start offset once it has acquired a record, even if the release of that record could not be
 // stored. Otherwise the next member would begin at the latest offset, and skip the record.
 func TestShareGroupKeepsItsStartIfAReleaseIsNotStored(t *testing.T) {
-	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, nil, func(t *testing.T, b *core, member func(string) *sharer) {
 		synctest.Wait()
 		store := &unwritableStore{Store: shareStore{b}}
 		b.shares.Close()
@@ -139,7 +139,7 @@ func TestShareGroupKeepsItsStartInARestart(t *testing.T) {
 // AlterShareGroupOffsets moves a share group to the given offset. Offset -1 makes it start according to
 // share.auto.offset.reset, regardless of its previous position.
 func TestShareGroupIsMovedToItsBeginning(t *testing.T) {
-	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		find := kmsg.NewPtrFindCoordinatorRequest()
 		find.Version = 4
 		find.CoordinatorKeys = []string{"g"}

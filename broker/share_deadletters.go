@@ -34,7 +34,7 @@ const (
 )
 
 // deadLetters writes to dead-letter topics. The broker itself is the writer, so no ACL or quota applies.
-type deadLetters struct{ b *Broker }
+type deadLetters struct{ b *core }
 
 var _ deadletter.Writer = deadLetters{}
 
@@ -215,7 +215,7 @@ func (d deadLetters) appendLocal(ctx context.Context, id cluster.UUID, partition
 // resumeDeadLetters asks the leaders of the share partitions in keys to write the dead letters that are still pending
 // in their stored states, and deletes the states of deleted topics. The share coordinator calls it again while any are
 // missing.
-func (b *Broker) resumeDeadLetters(ctx context.Context, keys []delivery.Key) {
+func (b *core) resumeDeadLetters(ctx context.Context, keys []delivery.Key) {
 	byLeader := map[int32][]delivery.Key{}
 	for _, key := range keys {
 		if _, dead := b.image().Dead(key.Topic); dead {
@@ -236,7 +236,7 @@ func (b *Broker) resumeDeadLetters(ctx context.Context, keys []delivery.Key) {
 
 // resumeLocal resumes writing the pending dead letters for those keys whose partitions this broker leads. The empty
 // result serves as the response to a peer call.
-func (b *Broker) resumeLocal(keys []delivery.Key) struct{} {
+func (b *core) resumeLocal(keys []delivery.Key) struct{} {
 	set := b.topics.load()
 	for _, key := range keys {
 		_, p, err := set.resolve("", key.Topic, true, key.Partition)
@@ -252,7 +252,7 @@ func (b *Broker) resumeLocal(keys []delivery.Key) struct{} {
 
 // reportDroppedLetters reports the loss of the dead letters for the records in dropped, whose share group state the
 // request r has deleted or replaced before they were written.
-func (b *Broker) reportDroppedLetters(r sharestore.Request, dropped []delivery.Batch) {
+func (b *core) reportDroppedLetters(r sharestore.Request, dropped []delivery.Batch) {
 	name, reason := cluster.UUID(r.Key.Topic).String(), "the offsets of the group were reset"
 	if r.Kind == sharestore.Delete {
 		reason = "the group or its offsets were deleted"

@@ -20,7 +20,7 @@ import (
 
 // lettersTo makes the named topic the dead-letter topic of the share group g, with copies of records and a delivery
 // limit of 2. If configs is not nil, it also creates the topic with them.
-func lettersTo(t *testing.T, b *Broker, name string, configs map[string]string) {
+func lettersTo(t *testing.T, b *core, name string, configs map[string]string) {
 	t.Helper()
 	if configs != nil {
 		all := map[string]string{settings.DeadLetterEnable: "true"}
@@ -41,7 +41,7 @@ func lettersTo(t *testing.T, b *Broker, name string, configs map[string]string) 
 
 // lettersIn returns one line for each dead letter in partition 0 of the named topic, with its quoted value and the
 // values of its headers. It returns "" if there is no such topic.
-func lettersIn(t *testing.T, b *Broker, name string) string {
+func lettersIn(t *testing.T, b *core, name string) string {
 	t.Helper()
 	time.Sleep(time.Second)
 	p, err := b.partitionByName(name, 0)
@@ -70,7 +70,7 @@ func lettersIn(t *testing.T, b *Broker, name string) string {
 }
 
 // letterEvents returns the descriptions of the broker's events about dead letters, one per line.
-func letterEvents(b *Broker) string {
+func letterEvents(b *core) string {
 	var all []string
 	for _, e := range b.Events().Kept() {
 		if e.Action == event.DeadLetter {
@@ -80,7 +80,7 @@ func letterEvents(b *Broker) string {
 	return strings.Join(all, "\n")
 }
 
-func wantStart(t *testing.T, b *Broker, anna *sharer, start int64) {
+func wantStart(t *testing.T, b *core, anna *sharer, start int64) {
 	t.Helper()
 	stored, err := shareStore{b}.Read(t.Context(), delivery.Key{Group: "g", Topic: anna.topic.ID}, anna.topic.partitions[0].Leadership().Epoch)
 	if err != nil {
@@ -92,7 +92,7 @@ func wantStart(t *testing.T, b *Broker, anna *sharer, start int64) {
 	}
 }
 
-func wantMetric(t *testing.T, b *Broker, line string) {
+func wantMetric(t *testing.T, b *core, line string) {
 	t.Helper()
 	w := httptest.NewRecorder()
 	b.metrics.handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
@@ -127,7 +127,7 @@ func TestEachWayOfGivingUpWritesADeadLetter(t *testing.T) {
 			return ""
 		},
 	} {
-		sharing(t, withEvents, []string{"ab"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+		sharing(t, withEvents, []string{"ab"}, func(t *testing.T, b *core, member func(string) *sharer) {
 			lettersTo(t, b, "dlq.t", map[string]string{})
 			anna := member("anna")
 			want(t, name, anna.fetch(), "0-1x1")
@@ -159,7 +159,7 @@ func TestLostDeadLettersAreReported(t *testing.T) {
 		{"dlq.t", map[string]string{"cleanup.policy": "compact"}, 2, "INVALID_RECORD"},
 		{"dlq.t", map[string]string{}, 1, "require share.version=2"},
 	} {
-		sharing(t, withEvents, []string{"ab"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+		sharing(t, withEvents, []string{"ab"}, func(t *testing.T, b *core, member func(string) *sharer) {
 			if err := b.metadata.SetFeature(t.Context(), cluster.ShareVersion, c.level); err != nil {
 				t.Fatal(err)
 			}
@@ -179,7 +179,7 @@ func TestLostDeadLettersAreReported(t *testing.T) {
 
 func TestDeadLetterTopicIsCreated(t *testing.T) {
 	settings := map[string]string{"errors.deadletterqueue.auto.create.topics.enable": "true", "errors.deadletterqueue.topic.name.prefix": ""}
-	sharing(t, settings, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, settings, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		lettersTo(t, b, "letters", nil)
 		anna := member("anna")
 		anna.fetch()
@@ -191,7 +191,7 @@ func TestDeadLetterTopicIsCreated(t *testing.T) {
 // A rejected record that is too large or already deleted gets a dead letter without its value, and the dead letters of
 // its neighbors keep theirs.
 func TestDeadLettersWithoutValues(t *testing.T) {
-	sharing(t, withEvents, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, withEvents, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		put(t, b, "t", 0, batchOf(record.NoProducer(), "b", strings.Repeat("x", 900), "d"), nil)
 		lettersTo(t, b, "dlq.t", map[string]string{"max.message.bytes": "1000"})
 		anna := member("anna")
@@ -213,7 +213,7 @@ func TestDeadLettersWithoutValues(t *testing.T) {
 
 // If a share group member rejects a range that includes a transaction marker, only the records get dead letters.
 func TestMarkersGetNoDeadLetters(t *testing.T) {
-	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, nil, func(t *testing.T, b *core, member func(string) *sharer) {
 		lettersTo(t, b, "dlq.t", map[string]string{})
 		anna := member("anna")
 		if err := anna.topic.partitions[0].AppendMarker(t.Context(), log.Marker{ProducerID: 7}); err != nil {
@@ -229,7 +229,7 @@ func TestMarkersGetNoDeadLetters(t *testing.T) {
 
 // A group's config applies to its dead letters as soon as DescribeConfigs shows it, also while the broker still opens other topics.
 func TestDeadLettersUseTheNewestGroupConfig(t *testing.T) {
-	sharing(t, withEvents, []string{"ab"}, func(t *testing.T, b *Broker, _ func(string) *sharer) {
+	sharing(t, withEvents, []string{"ab"}, func(t *testing.T, b *core, _ func(string) *sharer) {
 		lettersTo(t, b, "dlq.t", map[string]string{})
 		for _, copies := range []bool{false, true} {
 			synctest.Wait()

@@ -93,7 +93,7 @@ func (r *shareFetchReply) grow(b []byte, size int) []byte {
 
 // shareReadError converts item.err, an error from reading for a share group, to a Kafka error for the member. It logs
 // storage errors and corruption.
-func (b *Broker) shareReadError(item *shareItem) error {
+func (b *core) shareReadError(item *shareItem) error {
 	err := item.err
 	switch {
 	case errors.As(err, new(*kerr.Error)): // the partition is closed

@@ -21,7 +21,7 @@ import (
 // A ShareFetch returns as many records as it requests, released ones and new ones, even if another member holds most of
 // the records between them.
 func TestShareFetchReadsOnBehindRecordsOfOthers(t *testing.T) {
-	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, nil, func(t *testing.T, b *core, member func(string) *sharer) {
 		large := strings.Repeat("x", 40_000)
 		for range 20 {
 			put(t, b, "t", 0, batchOf(record.NoProducer(), large), nil)
@@ -89,7 +89,7 @@ func TestReleasedRecordComesBackLater(t *testing.T) {
 func TestShareGroupDeliversInOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for range 20 {
-		sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
+		sharing(t, nil, nil, func(t *testing.T, b *core, member func(string) *sharer) {
 			setGroup(t, b, "share.isolation.level", "read_committed")
 			committed := writeTransactions(t, b, random)
 			anna, got := member("anna"), []int64(nil)
@@ -121,7 +121,7 @@ func TestShareGroupDeliversInOrder(t *testing.T) {
 }
 
 // writeTransactions writes transactions to topic t and aborts a quarter of them. It returns the offsets of the committed records.
-func writeTransactions(t *testing.T, b *Broker, random *rand.Rand) (committed []int64) {
+func writeTransactions(t *testing.T, b *core, random *rand.Rand) (committed []int64) {
 	id := "pay"
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.Version, find.CoordinatorType = 4, 1

@@ -68,7 +68,7 @@ func testRoundRobin(t *testing.T, partitions int32, between int) {
 // A waiting ShareFetch does not keep the member from sending a ShareAcknowledge on another connection. That ends the
 // fetch with INVALID_SHARE_SESSION_EPOCH, as in Kafka.
 func TestShareSessionGoesOnWhileAFetchWaits(t *testing.T) {
-	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		anna := member("anna")
 		want(t, "the record", anna.fetch(), "0-0x1")
 		waits := *anna
@@ -99,7 +99,7 @@ func TestShareSessionGoesOnWhileAFetchWaits(t *testing.T) {
 // A ShareAcknowledge response lists a partition that had no acknowledgements only if another partition had some, and
 // then without an error.
 func TestShareAcknowledgeWithoutRecords(t *testing.T) {
-	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		anna := member("anna")
 		none := func(partitions ...int32) (r *kmsg.ShareAcknowledgeRequest) {
 			r = kmsg.NewPtrShareAcknowledgeRequest()
@@ -136,7 +136,7 @@ func TestShareAcknowledgeWithoutRecords(t *testing.T) {
 // A ShareFetch fails with INVALID_REQUEST if its session would have over 1,000 partitions more than the cluster,
 // whether one request adds them or several.
 func TestShareSessionHasALimit(t *testing.T) {
-	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		name := func(s *sharer, from, to int32) *kmsg.ShareFetchResponse {
 			r := s.request()
 			r.MaxWaitMillis = 0

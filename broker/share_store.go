@@ -17,7 +17,7 @@ import (
 )
 
 // newShareStates creates the share coordinator and connects it to this broker's metadata and settings.
-func (b *Broker) newShareStates(s *settings.Broker) *sharestore.Coordinator {
+func (b *core) newShareStates(s *settings.Broker) *sharestore.Coordinator {
 	return sharestore.New(sharestore.Config{
 		Partitions: func() int32 { return b.partitionsOf(shareTopic, s.SharePartitions) },
 		Deleted: func(id [16]byte) bool {
@@ -33,7 +33,7 @@ func (b *Broker) newShareStates(s *settings.Broker) *sharestore.Coordinator {
 }
 
 // A shareStore implements share.Store by sending each request to the responsible share coordinator, on this or another broker.
-type shareStore struct{ b *Broker }
+type shareStore struct{ b *core }
 
 var _ share.Store = shareStore{}
 
@@ -152,7 +152,7 @@ func (s shareStore) askOnce(ctx context.Context, r sharestore.Request) (delivery
 // serveShareState handles a request that another broker has sent to this broker's share coordinator. If this
 // broker has yet to learn that the topic was deleted, the sender must retry: the report of dropped dead letters would
 // otherwise name the wrong cause.
-func (b *Broker) serveShareState(ctx context.Context, r shareStateRequest) shareStateResponse {
+func (b *core) serveShareState(ctx context.Context, r shareStateRequest) shareStateResponse {
 	if _, exists := b.image().TopicByID(r.Key.Topic); exists && r.TopicDeleted {
 		err := fmt.Errorf("the metadata of broker %d still has the deleted topic: %w", b.nodeID(), kerr.CoordinatorLoadInProgress)
 		return shareStateResponse{Error: kafkaerr.ToRemote(err)}

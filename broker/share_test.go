@@ -20,7 +20,7 @@ import (
 // A sharer is a share group member that reads one topic with explicit requests.
 type sharer struct {
 	t             testing.TB
-	b             *Broker
+	b             *core
 	topic         *topic
 	group, member string
 	epoch         int32
@@ -28,7 +28,7 @@ type sharer struct {
 }
 
 // shareFrom initializes the group g to start at the first record of each partition of a topic.
-func shareFrom(t testing.TB, b *Broker, topic *topic) {
+func shareFrom(t testing.TB, b *core, topic *topic) {
 	t.Helper()
 	for i := range topic.partitions {
 		if err := (shareStore{b}).Initialize(t.Context(), delivery.Key{Group: "g", Topic: topic.ID, Partition: int32(i)}, 1, 0); err != nil {
@@ -141,7 +141,7 @@ func (s *sharer) acknowledge(epoch int32, first, last int64, typ int8) *kmsg.Sha
 // sharing runs the test body story in virtual time, with a broker whose share group g reads topic t from the start. The
 // topic has one batch for each string in batches, with one record per character. member returns a new member of the
 // group with the given id.
-func sharing(t *testing.T, settings map[string]string, batches []string, story func(t *testing.T, b *Broker, member func(string) *sharer)) {
+func sharing(t *testing.T, settings map[string]string, batches []string, story func(t *testing.T, b *core, member func(string) *sharer)) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, settings)
 		topic := withTopic(t, b, "t", 1)
@@ -163,7 +163,7 @@ func want(t *testing.T, what, got, wanted string) {
 // ShareFetch returns stored batches unchanged, and later responses contain only partitions with changes.
 func TestShareFetchAnswersStoredBatches(t *testing.T) {
 	for _, version := range []int16{1, 2} {
-		sharing(t, nil, []string{"abc", "de"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+		sharing(t, nil, []string{"abc", "de"}, func(t *testing.T, b *core, member func(string) *sharer) {
 			anna := member("anna")
 			r := anna.request()
 			r.Version = version
@@ -188,7 +188,7 @@ func TestShareFetchAnswersStoredBatches(t *testing.T) {
 }
 
 func TestShareGroupDeliversUntilAccepted(t *testing.T) {
-	sharing(t, nil, []string{"abcde", "fghij"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"abcde", "fghij"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		anna, bert := member("anna"), member("bert")
 		want(t, "by batch", anna.fetch(func(r *kmsg.ShareFetchRequest) { r.MaxRecords = 1 }), "0-4x1")
 		exact := func(r *kmsg.ShareFetchRequest) {
@@ -216,7 +216,7 @@ func TestShareGroupDeliversUntilAccepted(t *testing.T) {
 // A ShareFetch that requests an exact number of records acquires that many, even across batches of any size.
 func TestShareFetchReadsOnInTheNextBatch(t *testing.T) {
 	large := strings.Repeat("x", 300)
-	sharing(t, nil, []string{"abcde", "fghij", "k", "l", large, "m"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"abcde", "fghij", "k", "l", large, "m"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		anna := member("anna")
 		exact := func(n int32) func(*kmsg.ShareFetchRequest) {
 			return func(r *kmsg.ShareFetchRequest) { r.MaxRecords, r.ShareAcquireMode = n, 1 }
@@ -233,7 +233,7 @@ func TestShareFetchReadsOnInTheNextBatch(t *testing.T) {
 
 // A waiting ShareFetch returns as soon as a record is produced, or another member releases one or loses its lock on one.
 func TestShareFetchWaits(t *testing.T) {
-	sharing(t, nil, []string{"ab"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"ab"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		anna, bert := member("anna"), member("bert")
 		patient := func(r *kmsg.ShareFetchRequest) { r.MaxWaitMillis = 60_000 }
 		want(t, "at once", anna.fetch(patient), "0-1x1")
@@ -271,7 +271,7 @@ func TestShareFetchWaits(t *testing.T) {
 
 func TestShareSessions(t *testing.T) {
 	settings := map[string]string{"group.share.max.share.sessions": "1", "group.share.max.size": "1"}
-	sharing(t, settings, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, settings, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		anna := member("anna")
 		with := func(epoch int32) func(*kmsg.ShareFetchRequest) {
 			return func(r *kmsg.ShareFetchRequest) { r.ShareSessionEpoch = epoch }
@@ -295,7 +295,7 @@ func TestShareSessions(t *testing.T) {
 }
 
 func TestShareRequestsAreChecked(t *testing.T) {
-	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+	sharing(t, nil, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 		long := strings.Repeat("m", 37)
 		for name, c := range map[string]struct {
 			change func(*kmsg.ShareFetchRequest)
@@ -336,12 +336,12 @@ func TestShareStateSurvivesARestart(t *testing.T) {
 }
 
 // setGroup changes a setting of the group g.
-func setGroup(t *testing.T, b *Broker, name, value string) {
+func setGroup(t *testing.T, b *core, name, value string) {
 	t.Helper()
 	setShareGroup(t, b, "g", name, value)
 }
 
-func setShareGroup(t *testing.T, b *Broker, group, name, value string) {
+func setShareGroup(t *testing.T, b *core, group, name, value string) {
 	t.Helper()
 	r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	r.Version = 1
@@ -361,7 +361,7 @@ func TestShareGroupReadsCommittedRecords(t *testing.T) {
 		"read_uncommitted": {"0-2x1", "3-4x1"},
 		"read_committed":   {"0-0x1", "3-4x1"},
 	} {
-		sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+		sharing(t, nil, []string{"a"}, func(t *testing.T, b *core, member func(string) *sharer) {
 			setGroup(t, b, "share.isolation.level", isolation)
 			txid := "pay"
 			find := kmsg.NewPtrFindCoordinatorRequest()

@@ -17,7 +17,7 @@ import (
 // topics that were deleted while it was down, replicas that moved to other brokers, and those whose removal a crash
 // interrupted. It runs once, at startup. Moved replicas are deleted only if the metadata is as recent as the
 // controller's, because they may have moved back.
-func (b *Broker) removeStalePartitions(ctx context.Context, dir string, image *cluster.Image) error {
+func (b *core) removeStalePartitions(ctx context.Context, dir string, image *cluster.Image) error {
 	entries, err := b.cfg.FS.ReadDir(dir)
 	if err != nil {
 		return err
@@ -59,14 +59,14 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string, image *c
 
 // forgetTerms frees the Raft terms that this broker kept for replicas that moved away, for the topics for which deleted
 // returns true.
-func (b *Broker) forgetTerms(deleted func(topicID [16]byte) bool) {
+func (b *core) forgetTerms(deleted func(topicID [16]byte) bool) {
 	if err := b.node.ForgetTerms(deleted); err != nil {
 		b.logger.Warn("could not free the Raft terms of deleted topics", "error", err)
 	}
 }
 
 // removePartition opens a partition that is not open yet, and then deletes it by calling remove.
-func (b *Broker) removePartition(ctx context.Context, id replication.PartitionID, remove removal) error {
+func (b *core) removePartition(ctx context.Context, id replication.PartitionID, remove removal) error {
 	spec := replication.Spec{ID: id, Topic: "(deleted)", Joins: true, Log: log.Config{}}
 	if _, err := b.node.OpenPartition(ctx, spec); err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 )
 
 // withUsedTopic creates a topic whose partitions each have a record, and therefore a directory.
-func withUsedTopic(t *testing.T, b *Broker, name string, partitions int32) *topic {
+func withUsedTopic(t *testing.T, b *core, name string, partitions int32) *topic {
 	t.Helper()
 	made := withTopic(t, b, name, partitions)
 	for i := range partitions {
@@ -34,16 +34,16 @@ func withUsedTopic(t *testing.T, b *Broker, name string, partitions int32) *topi
 // does not know are kept.
 func TestLeftoversOfDeletedTopicsAreRemoved(t *testing.T) {
 	files := vfs.NewMem()
-	start := func() *Broker {
+	start := func() *core {
 		t.Helper()
 		network := memnet.New()
-		b, err := Open(t.Context(), Config{Properties: map[string]string{"log.dirs": "d"}, FS: files, Listen: network.Listen, Dial: network.Dial})
+		b, err := openCore(t.Context(), Config{Properties: map[string]string{"log.dirs": "d"}, FS: files, Listen: network.Listen, Dial: network.Dial})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return b
 	}
-	stop := func(b *Broker) {
+	stop := func(b *core) {
 		t.Helper()
 		if err := b.Close(t.Context()); err != nil {
 			t.Fatal(err)
@@ -115,7 +115,7 @@ func TestRemovalHoldsUpNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := vfs.NewMem()
 		network := memnet.New()
-		b, err := Open(t.Context(), Config{Properties: map[string]string{"log.dirs": "d"}, FS: slowRemoval{files}, Listen: network.Listen, Dial: network.Dial})
+		b, err := openCore(t.Context(), Config{Properties: map[string]string{"log.dirs": "d"}, FS: slowRemoval{files}, Listen: network.Listen, Dial: network.Dial})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,7 +15,7 @@ import (
 
 // openStorage creates and locks the data directory, checks its format, and opens the replication node and the cluster
 // metadata in it.
-func (b *Broker) openStorage(ctx context.Context, s *settings.Broker) error {
+func (b *core) openStorage(ctx context.Context, s *settings.Broker) error {
 	dir := s.LogDirs[0]
 	if err := b.cfg.FS.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
@@ -66,7 +66,7 @@ func (b *Broker) openStorage(ctx context.Context, s *settings.Broker) error {
 
 // openMetadata opens the cluster metadata, waits until it has a leader, and tries to catch up with that leader. isNew
 // is whether the data directory is new.
-func (b *Broker) openMetadata(ctx context.Context, s *settings.Broker, isNew bool) (err error) {
+func (b *core) openMetadata(ctx context.Context, s *settings.Broker, isNew bool) (err error) {
 	dir := s.LogDirs[0]
 	joins, err := b.member.JoinsExisting(ctx)
 	if err != nil {

@@ -14,7 +14,7 @@ func TestFolderIsTheOwners(t *testing.T) {
 		t.Skip("no permission bits")
 	}
 	dir := filepath.Join(t.TempDir(), "data")
-	b, err := Open(t.Context(), Config{Properties: map[string]string{"log.dirs": dir, "listeners": "PLAINTEXT://127.0.0.1:0"}})
+	b, err := openCore(t.Context(), Config{Properties: map[string]string{"log.dirs": dir, "listeners": "PLAINTEXT://127.0.0.1:0"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ import (
 
 // A strictMode holds the state of the strict mode of one broker. It is safe for concurrent use.
 type strictMode struct {
-	b       *Broker
+	b       *core
 	topics  lateTopics
 	markers lateMarkers
 	held    heldPlaces
@@ -40,7 +40,7 @@ type strictMode struct {
 }
 
 // startStrictMode turns the mode on. Open calls it before it starts the coordinators.
-func (b *Broker) startStrictMode() {
+func (b *core) startStrictMode() {
 	b.strict = &strictMode{b: b}
 	b.cfg.HoldTransaction = b.strict.markers.before(b.cfg.HoldTransaction)
 	b.logger.Info("the strict mode is on: clients meet Kafka's races in every run", "guide", strictmode.Guide)
@@ -125,7 +125,7 @@ func (m *strictMode) reportAs(ctx context.Context, actual protocol.Outcome) {
 	}
 }
 
-// emitRequest is like Broker.emitRequest, but leaves out the errors that the mode has caused.
+// emitRequest is like core.emitRequest, but leaves out the errors that the mode has caused.
 func (m *strictMode) emitRequest(r *protocol.Request, o protocol.Outcome, took time.Duration) {
 	if actual, ok := m.outcomes.LoadAndDelete(r); ok && slices.Contains(strictErrors, kerr.ErrorForCode(o.Code)) {
 		o = actual.(protocol.Outcome)

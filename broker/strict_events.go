@@ -98,7 +98,7 @@ func (m *strictMode) reportNoProducerID(ctx context.Context, transactionalID str
 
 // initialDelayReporter returns the function that reports a member which waits for the first rebalance of its group. It returns nil
 // unless that delay is the mode's: a delay that the user has set would also apply without it.
-func (b *Broker) initialDelayReporter() func(group, client string) {
+func (b *core) initialDelayReporter() func(group, client string) {
 	if _, isSet := b.cfg.Properties["group.initial.rebalance.delay.ms"]; isSet || b.strict == nil {
 		return nil
 	}

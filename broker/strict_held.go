@@ -106,7 +106,7 @@ func (m *strictMode) announceHeld(ctx context.Context, transactionalID string) {
 }
 
 // receiveHeldNotice applies the notice of another broker, if this one runs in the strict mode.
-func (b *Broker) receiveHeldNotice(n heldNotice) struct{} {
+func (b *core) receiveHeldNotice(n heldNotice) struct{} {
 	if b.strict != nil {
 		b.strict.held.apply(n)
 	}

@@ -101,7 +101,7 @@ func (m *strictMode) notify(ctx context.Context, n lateNotice) {
 }
 
 // receiveLateNotice applies the notice of another broker, if this one runs in the strict mode.
-func (b *Broker) receiveLateNotice(n lateNotice) struct{} {
+func (b *core) receiveLateNotice(n lateNotice) struct{} {
 	if b.strict != nil {
 		b.strict.topics.apply(n, b.image(), maxPeerChangeTime)
 	}

@@ -10,12 +10,12 @@ import (
 
 // A broker that was paused can learn of the start of a request, and never of its end.
 func TestALateChangeEndsWithoutItsSecondNotice(t *testing.T) {
-	for name, end := range map[string]func(*Broker){
-		"after a short time": func(*Broker) { <-time.After(2 * time.Second) },
-		"at a reset":         func(b *Broker) { b.beginReset(t.Context()) },
+	for name, end := range map[string]func(*core){
+		"after a short time": func(*core) { <-time.After(2 * time.Second) },
+		"at a reset":         func(b *core) { b.beginReset(t.Context()) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := &Broker{strict: new(strictMode)}
+			b := &core{strict: new(strictMode)}
 			b.strict.topics.apply(lateNotice{Request: "r", Begins: []string{"t"}}, new(cluster.Image), maxPeerChangeTime)
 			_, before := b.strict.topics.shown("t", cluster.UUID{1})
 			end(b)

@@ -80,7 +80,7 @@ type topicSet struct {
 // One goroutine (run) applies the metadata and is the only writer of set; requests load it. changed is closed and
 // replaced with each new set.
 type topics struct {
-	b       *Broker
+	b       *core
 	set     atomic.Pointer[topicSet]
 	changed atomic.Pointer[chan struct{}]
 	started bool        // the first image has been applied
@@ -90,7 +90,7 @@ type topics struct {
 	twoReplicas twoReplicaWarnings // used only by reconcile
 }
 
-func newTopics(b *Broker, s *settings.Broker) *topics {
+func newTopics(b *core, s *settings.Broker) *topics {
 	t := &topics{b: b}
 	t.set.Store(&topicSet{image: &cluster.Image{}, settings: s, names: map[string]*topic{}, ids: map[cluster.UUID]*topic{}})
 	next := make(chan struct{})

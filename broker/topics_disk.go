@@ -26,7 +26,7 @@ func (d diskAge) lostTerm(id replication.PartitionID) uint64 {
 
 // readDiskAge determines which partitions are older than the disk. If the disk has just caught up with the metadata for
 // the first time, it stores that offset. It must run before this broker opens partitions or registers.
-func (b *Broker) readDiskAge() diskAge {
+func (b *core) readDiskAge() diskAge {
 	origin, now := b.node.DiskOrigin(), max(b.image().Offset, 0)
 	known := origin.Offset >= 0 && origin.Offset <= now
 	if !known {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func metadataOf(t *testing.T, b *Broker, topics ...string) []kmsg.MetadataResponseTopic {
+func metadataOf(t *testing.T, b *core, topics ...string) []kmsg.MetadataResponseTopic {
 	t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version, req.AllowAutoTopicCreation = 12, false

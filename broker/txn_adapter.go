@@ -21,7 +21,7 @@ import (
 )
 
 // newTxns creates the transaction coordinator and connects it to this broker's partitions, metadata and settings.
-func (b *Broker) newTxns(s *settings.Broker) *txn.Coordinator {
+func (b *core) newTxns(s *settings.Broker) *txn.Coordinator {
 	var hold func(ctx context.Context, id string, at txn.Participant)
 	if b.cfg.HoldTransaction != nil {
 		hold = func(ctx context.Context, id string, at txn.Participant) {
@@ -43,7 +43,7 @@ func (b *Broker) newTxns(s *settings.Broker) *txn.Coordinator {
 
 // partitionsOf returns the number of partitions of an internal topic over which its coordinators distribute their keys,
 // or planned if the topic does not exist yet.
-func (b *Broker) partitionsOf(name string, planned int32) int32 {
+func (b *core) partitionsOf(name string, planned int32) int32 {
 	if t, ok := b.image().Topic(name); ok {
 		return t.KeyedPartitions()
 	}
@@ -51,7 +51,7 @@ func (b *Broker) partitionsOf(name string, planned int32) int32 {
 }
 
 // markers writes transaction markers to the participating partitions, whose leaders may be on any broker.
-type markers struct{ b *Broker }
+type markers struct{ b *core }
 
 // WriteMarker appends the transaction marker w to its partition, locally or through a call to the partition's leader.
 func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
@@ -97,7 +97,7 @@ const coordinatorRetry = 100 * time.Millisecond
 // addOrVerify asks the coordinator of a transactional id, which may be on another broker, to verify that partitions are
 // in its transaction, or to add them. It returns one error per participant. While there is no coordinator it retries
 // for up to peerWaitTime, because some clients drop a batch after three quick errors.
-func (b *Broker) addOrVerify(ctx context.Context, r txn.AddOrVerifyRequest) []error {
+func (b *core) addOrVerify(ctx context.Context, r txn.AddOrVerifyRequest) []error {
 	bounded, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	if err := b.ensureInternal(bounded, txnTopic); err != nil {
@@ -114,7 +114,7 @@ func (b *Broker) addOrVerify(ctx context.Context, r txn.AddOrVerifyRequest) []er
 // addOrVerifyOnce makes one attempt to have the transaction coordinator that this node knows add or verify the
 // partitions in r, and returns one error per partition. In a cluster, it waits until bounded is done. responded
 // is false if no coordinator could be reached.
-func (b *Broker) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
+func (b *core) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
 	leader := b.coordinatorNode(ctx, txnTopic, b.txns.Partition(r.TransactionalID))
 	if leader >= 0 && leader != b.nodeID() {
 		return b.addOrVerifyAt(bounded, leader, r)
@@ -128,7 +128,7 @@ func (b *Broker) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerify
 }
 
 // addOrVerifyLocal calls this broker's transaction coordinator.
-func (b *Broker) addOrVerifyLocal(ctx context.Context, r txn.AddOrVerifyRequest) []error {
+func (b *core) addOrVerifyLocal(ctx context.Context, r txn.AddOrVerifyRequest) []error {
 	if b.strict != nil {
 		b.strict.awaitOwnMarkers(ctx, r.TransactionalID)
 	}
@@ -137,7 +137,7 @@ func (b *Broker) addOrVerifyLocal(ctx context.Context, r txn.AddOrVerifyRequest)
 
 // addOrVerifyHere passes r to this broker's transaction coordinator. That waits for its commit without a limit, so the
 // result is that of an unresponsive coordinator once bounded is done, and the change goes on in the background.
-func (b *Broker) addOrVerifyHere(ctx, bounded context.Context, r txn.AddOrVerifyRequest) []error {
+func (b *core) addOrVerifyHere(ctx, bounded context.Context, r txn.AddOrVerifyRequest) []error {
 	r.TransactionalID, r.Participants = strings.Clone(r.TransactionalID), slices.Clone(r.Participants) // they may outlive the request
 	for i := range r.Participants {
 		r.Participants[i].Topic = strings.Clone(r.Participants[i].Topic)
@@ -155,7 +155,7 @@ func (b *Broker) addOrVerifyHere(ctx, bounded context.Context, r txn.AddOrVerify
 
 // coordinatorNode returns the node that leads a partition of the named internal topic, or -1 if none is known. It
 // returns this node while the topic is not served here.
-func (b *Broker) coordinatorNode(ctx context.Context, name string, partition int32) int32 {
+func (b *core) coordinatorNode(ctx context.Context, name string, partition int32) int32 {
 	if t, ok := b.topics.load().names[name]; ok && t.has(partition) {
 		return b.leaderOf(ctx, t, partition)
 	}
@@ -189,7 +189,7 @@ func (q *addOrVerifyCall) withClientRequest(ctx context.Context) context.Context
 
 // addOrVerifyAt sends r to the transaction coordinator on another node, and returns one error per participant.
 // responded is false if the call failed.
-func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
+func (b *core) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
 	results, err := b.askPeer[[]kafkaerr.Remote](ctx, node, peerEnsure, newAddOrVerifyCall(ctx, r))
 	if err == nil && len(results) != len(r.Participants) {
 		err = fmt.Errorf("node %d returned results for %d of %d partitions: %w", node, len(results), len(r.Participants), kerr.UnknownServerError)
@@ -205,7 +205,7 @@ func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerif
 
 // participant returns the topic and the local replica of a transaction's partition. It looks the topic up by id if w
 // has one, so that a topic that was created again gets no marker.
-func (b *Broker) participant(w txn.Participant) (*topic, *replication.Partition, error) {
+func (b *core) participant(w txn.Participant) (*topic, *replication.Partition, error) {
 	t, p, err := b.topics.load().resolve(w.Topic, w.TopicID, w.TopicID != [16]byte{}, w.Partition)
 	if err != nil {
 		err = fmt.Errorf("marker for %v: %w", w, err)

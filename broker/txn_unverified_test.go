@@ -16,7 +16,7 @@ func TestHowLongAnUnverifiedBatchKeepsItsPlace(t *testing.T) {
 	failure := kerr.NotEnoughReplicas
 	type history struct {
 		*testing.T
-		b           *Broker
+		b           *core
 		first, next txnBatch
 	}
 	for name, c := range map[string]struct {

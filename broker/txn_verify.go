@@ -45,7 +45,7 @@ func (v verification) wasSkipped() bool { return !v.leadership.Ready }
 //
 // Errors: those of txn.Coordinator.AddOrVerify, translated for the request's version; INVALID_PRODUCER_ID_MAPPING for
 // all batches if they are from more than one producer.
-func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
+func (b *core) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 	errs := make([]error, len(batches))
 	for i := range batches {
 		if batches[i].producerID != batches[0].producerID || batches[i].producerEpoch != batches[0].producerEpoch {
@@ -111,7 +111,7 @@ func (t *txnBatch) takeGuard() {
 // transaction of a TxnOffsetCommit, and returns the guard under which it did. guard returns the producer's current
 // guard. While the coordinator waits for the markers of the previous transaction, the marker for this partition
 // invalidates the guard; the verification is then repeated with a new one.
-func (b *Broker) verifyOffsets(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, partition int32, guard func(int64) shard.Guard) (shard.Guard, error) {
+func (b *core) verifyOffsets(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, partition int32, guard func(int64) shard.Guard) (shard.Guard, error) {
 	held := guard(req.ProducerID)
 	for attempt := 0; ; attempt++ {
 		errs := b.addOrVerify(ctx, txn.AddOrVerifyRequest{

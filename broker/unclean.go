@@ -41,7 +41,7 @@ const termsApart = 1000
 type termBounds func() map[replication.PartitionID]uint64
 
 // termBounds returns a function that reads the bounds from the metadata log at its first call.
-func (b *Broker) termBounds() termBounds {
+func (b *core) termBounds() termBounds {
 	return sync.OnceValue(func() map[replication.PartitionID]uint64 {
 		bounds, err := b.metadata.TermBounds(b.image().Offset)
 		if err != nil {
@@ -52,14 +52,14 @@ func (b *Broker) termBounds() termBounds {
 }
 
 // silentMajority reports whether this node is in contact with too few of a partition's voters for them to elect a leader.
-func (b *Broker) silentMajority(p *cluster.Partition) bool {
+func (b *core) silentMajority(p *cluster.Partition) bool {
 	voted := p.Voted()
 	return len(b.member.Heard(voted)) <= len(voted)/2
 }
 
 // seemsLed reports whether a partition has a reachable leader with a majority in sync, according to leaders, the states
 // that its replicas have reported. If not, only the replicas' logs can decide (logInfosOf).
-func (b *Broker) seemsLed(p placedPartition, leaders map[replication.PartitionID]peerState) bool {
+func (b *core) seemsLed(p placedPartition, leaders map[replication.PartitionID]peerState) bool {
 	s, led := leaders[p.id()]
 	fewestVoters := min(len(p.record().Voted()), len(p.record().Replicas)-len(p.record().Adding))
 	return led && b.node.Hears(s.Leader) && len(b.member.Heard(s.InSync)) > fewestVoters/2
@@ -125,7 +125,7 @@ func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r clu
 //
 // Errors: ELECTION_NOT_NEEDED if the partition has a leader; ELIGIBLE_LEADERS_NOT_AVAILABLE if no replica can continue
 // or a running one has not responded; NOT_CONTROLLER.
-func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, bounds termBounds, requested bool) error {
+func (b *core) recoverUnclean(ctx context.Context, p placedPartition, bounds termBounds, requested bool) error {
 	logs := b.logInfosOf(ctx, p)
 	for _, node := range b.member.Heard(p.record().Replicas) {
 		if _, responded := logs[node]; !responded { // its log would be discarded unseen
@@ -187,7 +187,7 @@ func chooseSurvivor(p *cluster.Partition, logs map[int32]replication.ReplicaLogI
 
 // logInfosOf queries the reachable replicas of a partition for the state of their logs, and returns it by node. If the
 // leader reports that it has lost its majority, that overrides its followers, which do not know it.
-func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]replication.ReplicaLogInfo {
+func (b *core) logInfosOf(ctx context.Context, p placedPartition) map[int32]replication.ReplicaLogInfo {
 	known, hasLeader := b.leadersOf(ctx, []placedPartition{p})[p.id()]
 	heard := slices.Values(b.member.Heard(p.record().Replicas))
 	logs := b.askNodes(ctx, heard, "its replica", func(ctx context.Context, node int32) (replication.ReplicaLogInfo, error) {
@@ -206,7 +206,7 @@ func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]re
 }
 
 // localLogInfo returns the state of this node's replica of a partition, for logInfosOf. It is Offline if no replica is open.
-func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLogInfo {
+func (b *core) localLogInfo(id replication.PartitionID) replication.ReplicaLogInfo {
 	if p := b.node.Partition(id); p != nil {
 		return p.LogInfo()
 	}
@@ -218,7 +218,7 @@ func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLog
 //
 // Errors: ELECTION_NOT_NEEDED if the partition has a leader; ELIGIBLE_LEADERS_NOT_AVAILABLE if no replica can be
 // chosen; REQUEST_TIMED_OUT if the chosen one does not lead yet when ctx is done; NOT_CONTROLLER.
-func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition) []error {
+func (b *core) electUnclean(ctx context.Context, partitions []placedPartition) []error {
 	each := make([]error, len(partitions))
 	states := b.awaitCleanElections(ctx, partitions)
 	bounds := b.termBounds()
@@ -243,7 +243,7 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 
 // awaitCleanElections waits briefly for partitions with a running majority to elect a leader, and
 // returns the leaders. No leader is elected if too few replicas have their data.
-func (b *Broker) awaitCleanElections(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
+func (b *core) awaitCleanElections(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
 	for began := time.Now(); ; {
 		leaders := b.leadersOf(ctx, partitions)
 		mayElect := func(p placedPartition) bool { return !b.seemsLed(p, leaders) && !b.silentMajority(p.record()) }
@@ -255,7 +255,7 @@ func (b *Broker) awaitCleanElections(ctx context.Context, partitions []placedPar
 
 // awaitLeader blocks until the partition has a leader in generation want or a later one, or ctx is done. Each unclean
 // leader election starts a new generation.
-func (b *Broker) awaitLeader(ctx context.Context, p placedPartition, want uint32) error {
+func (b *core) awaitLeader(ctx context.Context, p placedPartition, want uint32) error {
 	for {
 		for _, s := range b.logInfosOf(ctx, p) {
 			if s.Led && s.Generation >= want {

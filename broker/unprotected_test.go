@@ -23,8 +23,8 @@ func startError(t *testing.T, all ...map[string]string) (err error) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
-		var b *Broker
-		if b, err = Open(t.Context(), Config{Properties: properties, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial}); err != nil {
+		var b *core
+		if b, err = openCore(t.Context(), Config{Properties: properties, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial}); err != nil {
 			return
 		}
 		if err := b.Close(t.Context()); err != nil {
