@@ -2,6 +2,7 @@ package brokertest_test
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"sync"
 	"testing"
@@ -63,9 +64,25 @@ func (m *confirming) work(ctx context.Context, t *testing.T, confirmed *sync.Map
 	}
 }
 
+// finishedRecords returns how many records of the topic t the share group g has finished. Its stored start offset can be
+// before finished records, and is -1 in a partition that it has not used.
+func finishedRecords(t *testing.T, admin *kadm.Client) (n int64) {
+	ends, endsErr := admin.ListEndOffsets(t.Context(), "t") // first, so that newer records cannot count as finished
+	groups, err := admin.DescribeShareGroupOffsets(t.Context(), "g")
+	if err := errors.Join(endsErr, err); err != nil {
+		t.Log(err)
+	}
+	for _, o := range groups["g"].Offsets["t"] {
+		if end, known := ends.Lookup("t", o.Partition); known && end.Err == nil && o.Err == nil && o.Lag >= 0 {
+			n += end.Offset - o.Lag
+		}
+	}
+	return n
+}
+
 // The brokers, with their leaders and coordinators, are killed and restarted one after the other. Every record of a
 // share group is delivered and accepted, and none is delivered again after its acceptance was confirmed. A broker can die
-// between storing an acceptance and confirming it, so only the group's start offsets show that all are accepted.
+// between storing an acceptance and confirming it, so only the group's lag shows that all are accepted.
 func TestShareGroupOutlivesBrokers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -107,16 +124,7 @@ func TestShareGroupOutlivesBrokers(t *testing.T) {
 			confirmed.Range(func(any, any) bool { n++; return true })
 			return n
 		}
-		finished := func() (n int64) {
-			groups, err := kadm.NewClient(producer).DescribeShareGroupOffsets(t.Context(), "g")
-			if err != nil {
-				t.Log(err)
-			}
-			for _, o := range groups["g"].Offsets["t"] {
-				n += o.StartOffset
-			}
-			return n
-		}
+		finished := func() int64 { return finishedRecords(t, kadm.NewClient(producer)) }
 		for finished() < records && ctx.Err() == nil {
 			time.Sleep(time.Second)
 		}
