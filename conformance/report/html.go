@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/conformance"
-	"github.com/oncelog/oncelog/internal/page"
+	"github.com/oncelog/oncelog/internal/htmlpage"
 )
 
 //go:embed page.css
@@ -17,7 +17,7 @@ var style string
 
 // HTML writes a report as one self-contained HTML page.
 func HTML(w io.Writer, r conformance.Report) error {
-	p := page.New(w, "Conformance of "+strings.Join(r.Target.Addresses, ","), style)
+	p := htmlpage.New(w, "Conformance of "+strings.Join(r.Target.Addresses, ","), style)
 	p.Put("<p>%s<br>"+`<span class="soft">suite %s · run %s%s · %s · %s s</span></p>`+"\n",
 		targetLine(r), r.Suite, r.Run, madeBy(r), r.Started.Format("2006-01-02 15:04 MST"), fmt.Sprintf("%.1f", r.Seconds))
 	htmlCounts(p, r)
@@ -53,7 +53,7 @@ func HTML(w io.Writer, r conformance.Report) error {
 
 // htmlAreas writes an HTML table with the numbers of passed, failed, acceptably differing and untested conformance
 // cases in each area, with links to the differences.
-func htmlAreas(p *page.Writer, all []areaCases) {
+func htmlAreas(p *htmlpage.Writer, all []areaCases) {
 	p.Put("<h2>By area</h2>\n<table class=\"areas\"><thead><tr><th>area</th><th>rules kept</th><th>broken</th><th>differs (allowed)</th><th>not checked</th></tr></thead><tbody>\n")
 	for _, a := range all {
 		p.Put(`<tr><td><a href="%s"><b>%s</b></a> <span class="soft">%s</span></td><td>%s of %s</td>`, "#all-"+a.name, a.name, subjects[a.name], fmt.Sprint(a.kept()), fmt.Sprint(a.tested()))
@@ -69,7 +69,7 @@ func htmlAreas(p *page.Writer, all []areaCases) {
 	p.Put("</tbody></table>\n")
 }
 
-func htmlCounts(p *page.Writer, r conformance.Report) {
+func htmlCounts(p *htmlpage.Writer, r conformance.Report) {
 	p.Put(`<ul class="counts">`)
 	for _, c := range []struct {
 		verdict conformance.Verdict
@@ -92,7 +92,7 @@ func htmlCounts(p *page.Writer, r conformance.Report) {
 
 // htmlDifference writes the section for one case that differs: the expected and actual values of its failed checks,
 // links to its trace, and the command that reruns it.
-func htmlDifference(p *page.Writer, r conformance.Result, addresses []string) {
+func htmlDifference(p *htmlpage.Writer, r conformance.Result, addresses []string) {
 	p.Put(`<article class="%s" id="%s">`+"\n", class(r.Verdict), r.ID)
 	p.Put(`<p><b>%s</b> <span class="id">%s</span> %s<br>`, string(r.Verdict), r.ID, r.Title)
 	p.Put(`<span class="soft">%s · %s · %s`, r.Requirement, string(r.Level), r.OracleLine())
@@ -127,7 +127,7 @@ func traceURL(trace, file string) string {
 	return (&url.URL{Path: filepath.ToSlash(filepath.Join(trace, file))}).String()
 }
 
-func htmlArea(p *page.Writer, a areaCases) {
+func htmlArea(p *htmlpage.Writer, a areaCases) {
 	p.Put(`<details id="%s"><summary><b>%s</b> <span class="soft">%s</span></summary>`+"\n", "all-"+a.name, a.name, fmt.Sprint(len(a.results)))
 	p.Put("<table class=\"cases\"><thead><tr><th>case</th><th>rule</th><th>level</th><th>verdict</th></tr></thead><tbody>\n")
 	for _, r := range a.results {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/internal/page"
+	"github.com/oncelog/oncelog/internal/htmlpage"
 )
 
 //go:embed timeline.css
@@ -19,7 +19,7 @@ type Fact struct{ Name, Value string }
 // Timeline writes an HTML page with facts (names and values) in its header, and a row for each recorded request and
 // response, in order. Each row expands to the decoded fields.
 func (r *Recorder) Timeline(w io.Writer, title string, facts []Fact) error {
-	p := page.New(w, title, timelineStyle)
+	p := htmlpage.New(w, title, timelineStyle)
 	p.Put("<dl>")
 	for _, f := range facts {
 		p.Put("<dt>%s</dt><dd>%s</dd>", f.Name, f.Value)
@@ -34,7 +34,7 @@ func (r *Recorder) Timeline(w io.Writer, title string, facts []Fact) error {
 }
 
 // row writes the entry as one row of the timeline's HTML table.
-func (e Entry) row(p *page.Writer) {
+func (e Entry) row(p *htmlpage.Writer) {
 	class, arrow, refused := "", "→", ""
 	if e.Retried {
 		class = "retried"

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
-	"github.com/oncelog/oncelog/internal/page"
+	"github.com/oncelog/oncelog/internal/htmlpage"
 	"github.com/oncelog/oncelog/internal/phrase"
 )
 
@@ -20,7 +20,7 @@ var style string
 
 // An htmlPage writes a Result as an HTML page. story loads the lines of a run.
 type htmlPage struct {
-	*page.Writer
+	*htmlpage.Writer
 	result *verdict.Result
 	story  func(run int) ([]story.Line, error)
 	shown  map[int]bool // runs that prove a guarantee
@@ -30,7 +30,7 @@ type htmlPage struct {
 // all runs. story loads the request log of a run.
 func HTML(r *verdict.Result, w io.Writer, lines func(run int) ([]story.Line, error)) error {
 	name := phrase.Shorten(strings.Join(r.Settings.Program, " "), 80)
-	p := &htmlPage{page.New(w, "Delivery guarantee of "+name, style), r, lines, map[int]bool{}}
+	p := &htmlPage{htmlpage.New(w, "Delivery guarantee of "+name, style), r, lines, map[int]bool{}}
 	took := time.Duration(r.Seconds) * time.Second
 	p.Put(`<p class="soft">%s · %s with a failure each · %v</p>`+"\n",
 		r.Began.Format("2006-01-02 15:04 MST"), phrase.Count(r.Runs, "run"), took.String())

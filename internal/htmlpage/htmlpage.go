@@ -1,8 +1,8 @@
-// Package page writes self-contained HTML pages, without scripts, external fonts or external images.
+// Package htmlpage writes self-contained HTML pages, without scripts, external fonts or external images.
 //
 // html/template would do the same more safely. But it calls methods by name at run time, so the linker keeps every
 // method of every type, which adds 2 MB to the broker's binary.
-package page
+package htmlpage
 
 import (
 	"bufio"
