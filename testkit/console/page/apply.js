@@ -1,4 +1,4 @@
-// Applies single events to a State (testkit/console/state.go). The next snapshot corrects anything that events do not cover.
+// Applies single events to a State (testkit/internal/snapshot/state.go). The next snapshot corrects anything that events do not cover.
 import { deliver, lagOf } from './deliveries.js'
 import { isInternal } from './words.js'
 
