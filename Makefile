@@ -28,9 +28,9 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./testkit/await ./log ./b
 BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns family hazards race check golden released sim members planted mutants pages site cross explanations interop compare-kafka races followers producers
+SAME_BUILD := test test-all test-long test-patterns patterns family hazards race race-build check golden released sim members planted mutants pages site cross explanations interop compare-kafka races followers producers
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) $(BUILD_FLAGS)
-$(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
+$(filter-out race race-build,$(SAME_BUILD)): export CGO_ENABLED := 0
 
 # Tests take their seed from ONCELOG_SEED (internal/testing/testseed), and property tests from RAPID_SEED. SEED=n repeats a run.
 NEW_SEED := $(or $(filter-out 0,$(SEED)),$(shell date +%s))
@@ -103,6 +103,9 @@ RACE_SELECTED = $(if $(HALF),$(or $(RACE_HALF$(HALF)),$(error HALF must be 1 or 
 race: export ONCELOG_FUZZ_SECONDS = 10
 race: ## run the packages with goroutines under the race detector
 	$(GO) test -race -vet=off -short -timeout 30m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE_SELECTED)
+
+race-build: ## compile what make race needs, and run nothing
+	$(GO) list -race -test -deps -export $(RACE) >/dev/null
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it

@@ -92,7 +92,7 @@ func TestWorkflowRunsEveryGroup(t *testing.T) {
 
 func TestGroupsAddUpToTheWholeRun(t *testing.T) {
 	c := newCheckout(t)
-	parts := []string{"build"} // the targets that need the program depend on it
+	parts := []string{"build", "race-build"} // a group builds what it needs
 	for _, group := range c.groups() {
 		parts = append(parts, c.made(group)...)
 	}

@@ -93,12 +93,22 @@ export -f snippet variant copied fails killed gone mutual_tls
 
 ./build.sh "$@" >/dev/null
 export BINARIES=${BINARIES:-$root/dist/packages/binaries}
-for package; do
+test_package() (
   scratch=$(mktemp -d)
-  export scratch DIST=$root/dist/packages/$package
+  export scratch DIST=$root/dist/packages/$1
   trap 'rm -rf "$scratch"' EXIT
-  "$package/test.sh"
-  test ! -e "projects/$package.sh" || "projects/$package.sh"
-  rm -rf "$scratch"
-  echo "ok   $package"
+  "$1/test.sh"
+  test ! -e "projects/$1.sh" || "projects/$1.sh"
+  echo "ok   $1"
+)
+
+# The tests mostly wait, so those of Maven, which take longest, run beside the others. Their output comes last.
+if [[ " $* " == *" maven "* ]]; then
+  maven_log=$(mktemp)
+  test_package maven >"$maven_log" 2>&1 &
+  maven=$!
+  trap 'status=$?; wait "$maven" || status=1; cat "$maven_log"; rm "$maven_log"; exit $status' EXIT
+fi
+for package; do
+  test "$package" = maven || test_package "$package"
 done
