@@ -102,12 +102,20 @@ test_package() (
   echo "ok   $1"
 )
 
+finish_maven() {
+  local status=$?
+  wait "$maven" || status=1
+  cat "$maven_log"
+  rm "$maven_log"
+  exit $status
+}
+
 # The tests mostly wait, so those of Maven, which take longest, run beside the others. Their output comes last.
 if [[ " $* " == *" maven "* ]]; then
   maven_log=$(mktemp)
   test_package maven >"$maven_log" 2>&1 &
   maven=$!
-  trap 'status=$?; wait "$maven" || status=1; cat "$maven_log"; rm "$maven_log"; exit $status' EXIT
+  trap finish_maven EXIT
 fi
 for package; do
   test "$package" = maven || test_package "$package"
