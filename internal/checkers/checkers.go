@@ -24,8 +24,8 @@ const suitePrefix = `oncelog-[0-9a-f]{8}-[a-z0-9-]+-\d+-`
 var (
 	quotaClient  = lazy.Regexp(`^` + suitePrefix + `client\d+$`)
 	verifyWorker = lazy.Regexp(`^` + Verify + `/[a-z-]+(-\d+)?/\d+$`)
-	suiteName    = lazy.Regexp(`^(dlq\.)?` + suitePrefix + `[a-z]+\d+(-orders)?$`)      // a case for prefixes adds the suffix
-	verifyName   = lazy.Regexp(`^(dlq\.)?` + Verify + `-[0-9a-f]{1,16}(-[a-z0-9-]+)?$`) // with the seed
+	suiteName    = lazy.Regexp(`^(dlq\.)?` + suitePrefix + `([a-z]+\d+(-orders)?|[abgh])$`) // a case for prefixes adds the suffix; sequences use letters
+	verifyName   = lazy.Regexp(`^(dlq\.)?` + Verify + `-[0-9a-f]{1,16}(-[a-z0-9-]+)?$`)     // with the seed
 )
 
 // OfClient returns Suite or Verify if that command uses the client id, and otherwise "".
