@@ -53,9 +53,13 @@ func (s *Server) withSearcher(w http.ResponseWriter, r *http.Request, serve func
 		fail(w, http.StatusTooManyRequests, fmt.Sprintf("%d tables and searches are already open, which is the limit: close one", maxFinds))
 		return
 	}
+	patience := []kgo.Opt{kgo.RequestTimeoutOverhead(2 * queryTimeout)} // a search reads large batches
+	if s.cfg.hasOutage() {
+		patience = impatient()
+	}
 	client, err := kgo.NewClient(slices.Concat(logread.ClientOptions(), []kgo.Opt{
-		kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(2 * queryTimeout), kgo.RetryTimeout(queryTimeout),
-	}, s.cfg.Client)...)
+		kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RetryTimeout(queryTimeout),
+	}, patience, s.cfg.Client)...)
 	if err != nil {
 		fail(w, http.StatusInternalServerError, err.Error())
 		return

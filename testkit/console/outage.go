@@ -3,6 +3,9 @@ package console
 import (
 	"errors"
 	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // errNoBroker reports that a query was not sent, because no broker could respond.
@@ -25,6 +28,14 @@ func (c *Config) allSilent() bool {
 // hasOutage reports whether a broker is known not to be up.
 func (c *Config) hasOutage() bool {
 	return slices.ContainsFunc(c.brokers(), func(n Node) bool { return n.State != "up" })
+}
+
+// impatient returns the options with which a request gets past a silent broker within queryTimeout. The metadata can list one.
+func impatient() []kgo.Opt {
+	return []kgo.Opt{
+		kgo.RequestTimeoutOverhead(time.Second),
+		kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 20 * time.Millisecond }),
+	}
 }
 
 // staleState returns the State of a cluster that does not respond: the brokers as they are now, and

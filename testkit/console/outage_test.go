@@ -4,9 +4,13 @@ import (
 	"context"
 	"encoding/binary"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -90,4 +94,32 @@ func checkReadingInOutage(t *testing.T, o *outage) {
 	if got, want := formatPartition(s.Topics[0].Partitions[0]), "lso=1 hw=1 leo=1 0-0:plain =read"; got != want {
 		t.Errorf("the log is %q, want %q", got, want)
 	}
+}
+
+// A search has a new client, whose first request can go to any broker.
+func TestASearchGetsPastAPausedBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := brokertest.Start(t, brokertest.Options{})
+		if err := b.EnsureTopic(t.Context(), "t", 1); err != nil {
+			t.Fatal(err)
+		}
+		paused := &outage{state: "paused"}
+		paused.begun.Store(true)
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := b.Dial(ctx, network, b.Address())
+			if err != nil || address != "paused:1" {
+				return conn, err
+			}
+			return failingConn{conn, paused}, nil
+		}
+		for _, seeds := range [][]string{{"paused:1", b.Address()}, {b.Address(), "paused:1"}} {
+			page := console.New(console.Config{Client: []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(dial)}, Brokers: paused.brokers})
+			t.Cleanup(page.Close)
+			began, w := time.Now(), httptest.NewRecorder()
+			page.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/api/find?topic=t", nil))
+			if took := time.Since(began); !strings.Contains(w.Body.String(), `"complete":true`) || took > 5*time.Second {
+				t.Fatalf("after %v: %s", took, w.Body)
+			}
+		}
+	})
 }

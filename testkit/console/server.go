@@ -323,12 +323,9 @@ func (s *Server) query() (*State, error) {
 // idle timer that closes it. The caller must hold viewMu.
 func (s *Server) connect() error {
 	if s.view == nil {
-		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(queryTimeout),
-			kgo.DisableClientMetrics(),
-			// The metadata can list brokers that are down. A request must get past them within queryTimeout.
-			kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 20 * time.Millisecond }),
-		}, s.cfg.Client...)...)
+		client, err := kgo.NewClient(slices.Concat([]kgo.Opt{
+			kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RetryTimeout(queryTimeout), kgo.DisableClientMetrics(),
+		}, impatient(), s.cfg.Client)...)
 		if err != nil {
 			return err
 		}
