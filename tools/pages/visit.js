@@ -99,7 +99,7 @@ window.visit ??= (() => {
         loading: document.body.hasAttribute('aria-busy'), changing, plan: plan(), submitted,
         dialog: words(all('dialog[open]')[0]), trouble: words(all('#trouble')[0]),
         answer: words(all('.answers li')[0]), refused: all('.answers li')[0]?.classList.contains('bad') ?? false,
-        chosen: chosen(), retried: all('#lanes [data-resent]').map(valueOf),
+        partial: all('#story .partial').length > 0, chosen: chosen(), retried: all('#lanes [data-resent]').map(valueOf),
         doubled: Number(all('#counts [data-doubled]')[0]?.dataset.doubled ?? 0), rows: rows(),
       }
     },

@@ -104,6 +104,7 @@ type visitScreen struct {
 	Dialog, Plan, Submitted string // the open dialog, its preview, and that at the last press
 	Trouble, Answer         string
 	Refused                 bool     // the answer is an error
+	Partial                 bool     // the list of events says that it can lack older ones
 	Chosen                  string   // the batch whose details are open
 	Retried                 []string // the values that are marked as sent again
 	Doubled                 int      // the duplicates that the headline counts
@@ -408,6 +409,9 @@ func (v *visit) againstNewTab(s, witness visitScreen) *disagreement {
 	}
 	if s.View == "records" && len(v.report.data()) > pageOfRecords { // a table that was open keeps more rows
 		delete(witness.Shown, "records")
+	}
+	if newer, _, _ := strings.CutLast(witness.Shown["events"], "; "); witness.Partial && strings.HasPrefix(s.Shown["events"], newer) {
+		delete(witness.Shown, "events") // its oldest line can be a part of a series
 	}
 	return firstDifference(s.Shown, witness.Shown, "a new tab")
 }

@@ -22,7 +22,8 @@ export function story(view) {
     h('details', {},
       h('summary', {}, time(events.at(-1)), h('span', {}, breakable(plain(text)), ' ', h('u', {}, plural(events.length, 'step')))),
       h('ol', {}, events.length > maxSteps && h('li', { class: 'soft' }, `The newest ${maxSteps}:`), events.slice(-maxSteps).map(one))))
-  return h('ol', { class: 'story' }, lines.map(line => line.events.length > 1 ? series(line) : one(line.events[0])))
+  const list = h('ol', { class: 'story' }, lines.map(line => line.events.length > 1 ? series(line) : one(line.events[0])))
+  return view.store.last > allEvents ? [list, h('p', { class: 'soft partial' }, 'Older events can be missing.')] : list
 }
 
 // breakable lets a line break between the words of a long name, such as share.auto.offset.reset=earliest.
