@@ -114,11 +114,19 @@ func (v *visit) pageBack() {
 	batch := fmt.Sprintf("batch %s-%d/%d", topic, record.Partition, record.Offset)
 	v.showLogs()
 	v.tell("page back to the %s", batch)
-	// One script looks and presses, because the page can turn between two.
-	turn := fmt.Sprintf(`visit.press(%q, '', 0) || visit.press(%q, 'Earlier', 1) && false`, boxOf(batch), lane)
-	v.waitFor(func() *disagreement {
-		return lacks(eval[bool](v.T, v.tab, turn), "dead end", "the batch cannot be reached")
-	})
+	// One script looks and presses, because the page can turn between two. It returns the place of the page that it has left.
+	turn := fmt.Sprintf(`(left => {
+		if (visit.press(%q, '', 0)) return 'reached'
+		const place = document.querySelector(%q)?.dataset.arg
+		return place !== left && visit.press(%q, 'Earlier', 1) ? place : left
+	})`, boxOf(batch), lane+"[data-do=earlier]", lane)
+	for left := ""; left != "reached"; { // each page has the time of one action
+		v.waitFor(func() *disagreement {
+			before := left
+			left = eval[string](v.T, v.tab, fmt.Sprintf("%s(%q)", turn, left))
+			return lacks(left != before, "dead end", "the batch cannot be reached from "+left)
+		})
+	}
 	if v.look(v.tab).Chosen != batch {
 		v.press(boxOf(batch), "", 1)
 	}

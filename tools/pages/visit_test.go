@@ -17,6 +17,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -410,10 +411,25 @@ func (v *visit) againstNewTab(s, witness visitScreen) *disagreement {
 	if s.View == "records" && len(v.report.data()) > pageOfRecords { // a table that was open keeps more rows
 		delete(witness.Shown, "records")
 	}
-	if newer, _, _ := strings.CutLast(witness.Shown["events"], "; "); witness.Partial && strings.HasPrefix(s.Shown["events"], newer) {
-		delete(witness.Shown, "events") // its oldest line can be a part of a series
+	if witness.Partial {
+		allowFewerEvents(s.Shown, witness.Shown)
 	}
 	return firstDifference(s.Shown, witness.Shown, "a new tab")
+}
+
+// allowFewerEvents removes from newer what differs only because that tab lacks the older events: the end of its list and of its
+// headline, and the names of clients.
+func allowFewerEvents(older, newer map[string]string) {
+	events, _, _ := strings.CutLast(newer["events"], "; ") // its oldest line can be a part of a series
+	for kind, start := range map[string]string{"events": events, "headline": newer["headline"]} {
+		if strings.HasPrefix(older[kind], start) {
+			delete(newer, kind)
+		}
+	}
+	client := regexp.MustCompile(`from [^(;]*\(`)
+	if client.ReplaceAllString(older["marks"], "") == client.ReplaceAllString(newer["marks"], "") {
+		delete(newer, "marks")
+	}
 }
 
 // firstDifference compares what the page shows with each kind of want, which comes from source.
