@@ -422,7 +422,7 @@ func (v *visit) againstNewTab(s, witness visitScreen) *disagreement {
 func allowFewerEvents(older, newer map[string]string) {
 	events, _, _ := strings.CutLast(newer["events"], "; ") // its oldest line can be a part of a series
 	for kind, start := range map[string]string{"events": events, "headline": newer["headline"]} {
-		if strings.HasPrefix(older[kind], start) {
+		if newer[kind] != "" && strings.HasPrefix(older[kind], start) {
 			delete(newer, kind)
 		}
 	}

@@ -60,3 +60,22 @@ func TestAVisitNoticesEachDifference(t *testing.T) {
 		t.Error("a table with a wrong row is accepted")
 	}
 }
+
+func TestANewTabMayLackOnlyWhatOlderEventsTell(t *testing.T) {
+	older := map[string]string{"events": "c; b; a", "headline": "1 twice | Killed. Moved.", "marks": "v, from shop (id 1): stored"}
+	for _, tt := range []struct {
+		kind, text string
+		agrees     bool
+	}{
+		{"events", "c; b", true}, {"events", "x; b", false}, {"events", "", false},
+		{"headline", "1 twice | Killed.", true}, {"headline", "0 twice | Killed.", false}, {"headline", "", false},
+		{"marks", "v, from an unknown client (id 1): stored", true}, {"marks", "v, from shop (id 1): aborted", false},
+	} {
+		newer := map[string]string{"events": older["events"], "headline": older["headline"], "marks": older["marks"]}
+		newer[tt.kind] = tt.text
+		allowFewerEvents(older, newer)
+		if agrees := firstDifference(older, newer, "a new tab") == nil; agrees != tt.agrees {
+			t.Errorf("%s %q agrees: %t", tt.kind, tt.text, agrees)
+		}
+	}
+}
