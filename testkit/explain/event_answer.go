@@ -13,16 +13,12 @@ import (
 // AboutEvents returns the answers about all events and requests, by their questions. A request is named by its first event.
 func AboutEvents(events []event.Event) map[string]Answer {
 	h, answers := history.New(events), map[string]Answer{}
-	requests := map[event.RequestID][]*history.Event{} // as the page groups them
 	for i := range events {
 		e := h.At(i)
 		answers[fmt.Sprintf("event:%d", e.N)] = explainEvent(h, e)
-		if id, ok := e.RequestID(); ok {
-			requests[id] = append(requests[id], e)
+		if r := e.Request; r != nil && r.Events[0] == e {
+			answers[fmt.Sprintf("request:%d", e.N)] = explainRequest(h, r.Events)
 		}
-	}
-	for _, of := range requests {
-		answers[fmt.Sprintf("request:%d", of[0].N)] = explainRequest(h, of)
 	}
 	return answers
 }

@@ -9,30 +9,43 @@ const cutTime = 1000 // milliseconds after which the port of a cut connection ma
 
 // exchangesOf returns the exchanges in events, oldest first.
 export function exchangesOf(events) {
-  const requests = new Map()
-  for (let i = events.length - 1; i >= Math.max(0, events.length - newest); i--) {
-    const e = events[i]
-    if (!e.client_port) continue
-    const key = requestKey(e)
-    let x = requests.get(key)
-    if (!x) {
-      if (!begins(e)) continue
-      requests.set(key, x = { key, client: e.client || `connection ${e.connection}`, api: e.api, code: 0, events: [] })
-    }
-    x.events.unshift(e)
-    x.node = e.node
-    if (e.code) x.code = e.code
-  }
-  const all = [...requests.values()].reverse()
+  const all = requestsOf(events.slice(-newest)).filter(own => own.some(begins)).map(exchangeOf)
+  all.sort((a, b) => a.events.at(-1).n - b.events.at(-1).n)
   const cuts = Map.groupBy(all.flatMap(x => x.events.filter(cutsConnection)), connectionOf)
   return all.map(x => finish(x, cuts))
 }
 
-// requestOf is the property in which an event caches the key of its request, which each redraw needs.
-const requestOf = Symbol('request')
+// exchangeOf returns the unfinished exchange for the events of one request. It ends with the last event that warrants it.
+function exchangeOf(own) {
+  const events = own.slice(0, own.findLastIndex(begins) + 1), [first] = events, { client, connection, api } = events.at(-1)
+  const code = events.find(e => e.code)?.code ?? 0
+  return { key: String(first.n), client: client || `connection ${connection}`, node: first.node, api, code, events }
+}
 
-// requestKey returns a key that the events of one request share.
-export const requestKey = e => e[requestOf] ??= `${e.node}/${e.client_port}/${e.correlation}`
+// requestsOf returns the events of each request. It groups them as package history does.
+export function requestsOf(events) {
+  const all = [], byId = new Map()
+  for (const e of events) {
+    if (!e.client_port) continue
+    const id = e[requestId] ??= `${connectionOf(e)}/${e.correlation}`, known = byId.get(id)
+    if (known && !isOfEarlierConnection(known, e)) known.push(e)
+    else {
+      all.push([e])
+      byId.set(id, all.at(-1))
+    }
+  }
+  return all
+}
+
+// requestId is the property in which an event caches the id of its request, which each redraw needs.
+const requestId = Symbol('request')
+
+// isOfEarlierConnection reports whether a request's events have the id of e only because their port was used again.
+// The proxy and the broker number their connections separately.
+function isOfEarlierConnection(events, e) {
+  const peer = events.find(other => (other.kind === 'fault') === (e.kind === 'fault'))
+  return Boolean(peer) && peer.connection !== e.connection || e.kind === 'request' && events.some(other => other.kind === 'request')
+}
 
 // begins reports whether an event warrants an exchange. Successful fetches do not, since consumers fetch constantly.
 const begins = e => e.kind === 'request' ? !isRoutine(e) : ['append', 'duplicate', 'refused', 'fault'].includes(e.kind)

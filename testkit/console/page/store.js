@@ -1,6 +1,6 @@
 // The page's data: the current state of the cluster, and enough history to go back in time.
 import { apply, complete, nodesBefore, PendingOffsets, removeTopic } from './apply.js'
-import { requestKey } from './exchanges.js'
+import { requestsOf } from './exchanges.js'
 import { forgetWriters, meet } from './producers.js'
 import { isInternal } from './words.js'
 
@@ -161,9 +161,9 @@ export class Store {
 
   // dropTopic drops the events of a topic and of the requests to it alone, and removes it from the snapshots from before event n.
   #dropTopic(name, n) {
-    const requests = Map.groupBy(this.events.filter(e => e.topic && e.client_port), requestKey)
-    const isOwn = e => e.topic ? e.topic === name : e.client_port && requests.get(requestKey(e))?.every(other => other.topic === name)
-    this.events = this.events.filter(e => !isOwn(e))
+    const isOwn = request => request.some(e => e.topic) && request.every(e => !e.topic || e.topic === name)
+    const own = new Set(requestsOf(this.events).filter(isOwn).flat())
+    this.events = this.events.filter(e => e.topic !== name && !own.has(e))
     for (const s of this.#snapshots) if (s.event < n) removeTopic(s.state, name)
     forgetWriters(name)
   }
