@@ -2,19 +2,24 @@ package pages
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/css"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
+	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 )
@@ -129,6 +134,12 @@ func openFor(t *testing.T, limit time.Duration, browser context.Context, url str
 	if err := chromedp.Listen(ctx, tb.hear); err != nil {
 		t.Fatal(err)
 	}
+	// Reports of each request and each style sheet would take a fifth of the time. The browser's log has the failed loads.
+	_, networkErr := chromedp.Call(ctx, network.Disable, cdp.Empty{})
+	_, cssErr := chromedp.Call(ctx, css.Disable, cdp.Empty{})
+	if err := errors.Join(networkErr, cssErr); err != nil {
+		t.Fatal(err)
+	}
 	scheme := "light"
 	if l.dark {
 		scheme = "dark"
@@ -141,8 +152,8 @@ func openFor(t *testing.T, limit time.Duration, browser context.Context, url str
 	return tb
 }
 
-// hear records a browser event as an error of the tab if it would appear in the browser's console: a log entry, an
-// exception or a failed load.
+// hear records a browser event as an error of the tab if it would appear in the browser's console: an exception,
+// or a log entry such as that of a failed load.
 func (tb *tab) hear(event any) {
 	fault := ""
 	switch e := event.(type) {
@@ -152,11 +163,6 @@ func (tb *tab) hear(event any) {
 		fault = "exception: " + e.ExceptionDetails.Text
 	case *runtime.EventConsoleAPICalled:
 		fault = fmt.Sprintf("console.%s", e.Type)
-	case *network.EventLoadingFailed:
-		if e.Canceled { // by the page itself
-			return
-		}
-		fault = "not loaded: " + e.ErrorText
 	default:
 		return
 	}
@@ -198,15 +204,58 @@ func await[V any](t *testing.T, tb *tab, expression string) V {
 	return value
 }
 
-// quiet checks that the browser has reported no errors. Browser events arrive in order, so a final evaluation ensures
+// heard returns the errors that the browser has reported. Browser events arrive in order, so a final evaluation ensures
 // that all earlier ones have been received.
-func (tb *tab) quiet(t *testing.T) {
+func (tb *tab) heard(t *testing.T) []string {
 	t.Helper()
 	eval[bool](t, tb, "true")
 	tb.mu.Lock()
 	defer tb.mu.Unlock()
-	for _, fault := range tb.faults {
+	return slices.Clone(tb.faults)
+}
+
+// quiet checks that the browser has reported no errors.
+func (tb *tab) quiet(t *testing.T) {
+	t.Helper()
+	for _, fault := range tb.heard(t) {
 		t.Errorf("the console says: %s", fault)
+	}
+}
+
+// A tab hears of each way in which a load can fail, except when the page itself cancels it.
+func TestATabHearsOfFailedLoads(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/missing":
+			http.NotFound(w, r)
+		case "/closed":
+			panic(http.ErrAbortHandler)
+		case "/cut":
+			w.Header().Set("Content-Type", "text/event-stream")
+			w.Header().Set("Content-Length", "99")
+			fmt.Fprint(w, "data: part")
+		default:
+			fmt.Fprint(w, `<link rel="icon" href="data:,"><p>page`)
+		}
+	}))
+	t.Cleanup(server.Close)
+	loads := map[string]string{
+		"fetch":  `fetch(path).then(response => response.text())`,
+		"module": `import(path)`,
+		"stream": `new Promise(done => { const source = new EventSource(path); source.onerror = () => done(source.close()) })`,
+	}
+	tb := open(t, browse(t), server.URL, looks[0])
+	await[bool](t, tb, `(stop => [fetch('/', stop), stop.abort()][0])(new AbortController()).then(() => false, () => true)`)
+	tb.quiet(t)
+	for how, load := range loads {
+		for _, failure := range []string{"missing", "closed", "cut"} {
+			path := "/" + failure + "?" + how
+			await[bool](t, tb, fmt.Sprintf(`(path => %s)(%q).then(() => true, () => true)`, load, path))
+			if !slices.ContainsFunc(tb.heard(t), func(fault string) bool { return strings.Contains(fault, path) }) {
+				t.Errorf("no fault names %s", path)
+			}
+		}
 	}
 }
 
@@ -227,12 +276,12 @@ func (tb *tab) keep(t *testing.T, file string) {
 // which the console may redraw.
 func (tb *tab) screenshot(t *testing.T, file string) {
 	t.Helper()
-	picture, err := chromedp.Run(tb.ctx, chromedp.CaptureScreenshot())
-	if err == nil {
-		picture, err = smaller(picture)
+	picture, err := chromedp.Call(tb.ctx, cdppage.CaptureScreenshot, cdppage.CaptureScreenshotParams{OptimizeForSpeed: new(true)})
+	if err == nil && *smallPictures {
+		picture.Data, err = smaller(picture.Data)
 	}
 	if err == nil {
-		err = os.WriteFile(file, picture, 0o644)
+		err = os.WriteFile(file, picture.Data, 0o644)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package pages
 import (
 	"bytes"
 	"cmp"
+	"flag"
 	"image"
 	"image/color"
 	"image/draw"
@@ -11,6 +12,8 @@ import (
 	"maps"
 	"slices"
 )
+
+var smallPictures = flag.Bool("small", false, "compress the screenshots, as for docs/pictures")
 
 // apart is the minimum distance between two colors of a palette. Without it, shades of text would crowd out rare
 // colors, such as that of a green tick.

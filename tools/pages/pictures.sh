@@ -26,7 +26,7 @@ pictures=(docs/pictures/*.png docs/pictures/lessons/*.png)
 for picture in "${pictures[@]}"; do
   rm -f "$(screenshot "$picture")" # if no test takes it any more, the copy below fails
 done
-tools/pages/run.sh -run "^($(IFS='|' && echo "${tests[*]}"))\$"
+tools/pages/run.sh -run "^($(IFS='|' && echo "${tests[*]}"))\$" -small
 for picture in "${pictures[@]}"; do
   cp "$(screenshot "$picture")" "$picture"
 done

@@ -26,9 +26,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/css"
 	"github.com/chromedp/cdproto/dom"
-	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 )
 
@@ -183,13 +181,10 @@ func (v *visit) startOncelog() {
 		"--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2")
 }
 
-// blankTab opens a tab that does not report its requests and elements to the test, which would take much of the time.
+// blankTab opens a tab that does not report its elements to the test, which would take much of the time.
 func (v *visit) blankTab() *tab {
 	tb := openFor(v.T, stepsOfVisit*mostAgreeTime, v.browser, "about:blank", looks[2])
-	_, cssErr := chromedp.Call(tb.ctx, css.Disable, cdp.Empty{})
-	_, domErr := chromedp.Call(tb.ctx, dom.Disable, cdp.Empty{})
-	_, networkErr := chromedp.Call(tb.ctx, network.Disable, cdp.Empty{})
-	if err := errors.Join(cssErr, domErr, networkErr); err != nil {
+	if _, err := chromedp.Call(tb.ctx, dom.Disable, cdp.Empty{}); err != nil {
 		v.Fatal(err)
 	}
 	return tb

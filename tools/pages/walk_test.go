@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -59,14 +58,5 @@ func (tb *tab) keepWindow(t *testing.T, name string) {
 func (tb *tab) capture(t *testing.T, name string) {
 	t.Helper()
 	eval[bool](t, tb, `document.activeElement.blur(), document.getAnimations().forEach(moving => moving.finish()), true`)
-	picture, err := chromedp.Run(tb.ctx, chromedp.CaptureScreenshot())
-	if err == nil {
-		picture, err = smaller(picture)
-	}
-	if err == nil {
-		err = os.WriteFile(filepath.Join(pictures(t), name), picture, 0o644)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	tb.screenshot(t, filepath.Join(pictures(t), name))
 }
