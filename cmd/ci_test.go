@@ -139,6 +139,23 @@ func TestTheRunEndsWithTheSecondsOfEachStep(t *testing.T) {
 	}
 }
 
+func TestAKilledStepHasOneRow(t *testing.T) {
+	c := newCheckout(t)
+	c.standIn("make", "kill -KILL $$")
+	_, table, _ := strings.Cut(c.run(1, "== FAILED in", ".ci/run", "planted"), "== seconds  CPU seconds  step\n")
+	if !regexp.MustCompile(`^( +\d+ +\d+  (fetch_modules|make planted)\n){2}== FAILED`).MatchString(table) {
+		t.Errorf("want a row for each of the two steps:\n%s", table)
+	}
+}
+
+func TestAnInterruptedRunHasNotPassed(t *testing.T) {
+	c := newCheckout(t)
+	c.standIn("make", `kill "$SCRIPT"`)
+	if out := c.run(-1, "== make planted", "-c", `SCRIPT=$$ exec "$BASH" .ci/run planted`); strings.Contains(out, "== passed") {
+		t.Errorf("the run claims to have passed:\n%s", out)
+	}
+}
+
 func TestEveryStepCanFailTheRun(t *testing.T) {
 	c := newCheckout(t)
 	for _, call := range sweep.Slice(0, c.made()) {
