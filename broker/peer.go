@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/server"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/replication/cluster"
+	"github.com/oncelog/oncelog/replication/transport"
 	"github.com/oncelog/oncelog/txn"
 )
 
@@ -245,7 +246,11 @@ func gather[A any](nodes iter.Seq[int32], ask func(node int32) (result A, ok boo
 
 // forwardChange sends an encoded metadata change to node, the metadata's leader, and returns its response.
 func (b *core) forwardChange(ctx context.Context, node int32, request []byte) ([]byte, error) {
-	return b.node.Call(ctx, node, append([]byte{peerChange}, request...))
+	response, err := b.node.Call(ctx, node, append([]byte{peerChange}, request...))
+	if errors.Is(err, transport.ErrNotSent) {
+		return nil, fmt.Errorf("%w: %w", err, kerr.NotController)
+	}
+	return response, err
 }
 
 // isHere reports whether the metadata assigns a replica of the partition to the node self.

@@ -201,3 +201,29 @@ func TestABrokerFindsTheCoordinatorBesideItsOfflineReplica(t *testing.T) {
 		s.Faults(1).SetRules()
 	})
 }
+
+// A broker that has no connection to the controller keeps a change until it can send it. It has not timed out yet.
+func TestAChangeWaitsForAConnectionToTheController(t *testing.T) {
+	for killed := int32(1); killed <= 3; killed++ {
+		synctest.Test(t, func(t *testing.T) {
+			c := brokertest.StartCluster(t, 3, brokertest.Options{})
+			asked := clusterClient(t, c).Broker(int(killed%3 + 1))
+			if _, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), asked); err != nil {
+				t.Fatal(err)
+			}
+			if err := c.Kill(killed); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			request := kmsg.NewPtrCreateTopicsRequest()
+			request.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: 1, ReplicationFactor: 2}}
+			response, err := request.RequestWith(t.Context(), asked)
+			if err == nil {
+				err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
+			}
+			if err != nil {
+				t.Errorf("right after broker %d was killed: %v", killed, err)
+			}
+		})
+	}
+}

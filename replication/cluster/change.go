@@ -97,7 +97,8 @@ func (m *Metadata) change(ctx context.Context, c change) (outcome, error) {
 }
 
 // submit sends c to the metadata's leader, on this or another node, and returns the outcome once this node has
-// applied it. While there is no leader, it retries for up to leaderWait. Only ctx limits the wait for the commit.
+// applied it. While there is no leader, or no connection to it, it retries for up to leaderWait. Only ctx limits the wait for
+// the commit.
 //
 // Errors: those of the change, NOT_CONTROLLER, and REQUEST_TIMED_OUT if the change may still take effect.
 func (m *Metadata) submit(ctx context.Context, c change) (outcome, error) {
@@ -137,8 +138,8 @@ func (m *Metadata) changeOnce(ctx context.Context, c change) (outcome, error) {
 	return out, m.awaitImage(ctx, out.Offset)
 }
 
-// forward sends c to the leader on another node and returns its outcome. A failed call returns REQUEST_TIMED_OUT and is
-// not retried, because the leader may still have made the change.
+// forward sends c to the leader on another node and returns its outcome. A call that fails after it was sent returns
+// REQUEST_TIMED_OUT and is not retried, because the leader may still have made the change.
 func (m *Metadata) forward(ctx context.Context, leader int32, c change) (out outcome, err error) {
 	request, err := json.Marshal(c)
 	if err != nil {
@@ -148,6 +149,9 @@ func (m *Metadata) forward(ctx context.Context, leader int32, c change) (out out
 	defer cancel()
 	go m.cancelWhenReplaced(ctx, cancel, leader)
 	response, err := m.cfg.Forward(ctx, leader, request)
+	if errors.Is(err, kerr.NotController) {
+		return out, fmt.Errorf("metadata: no connection to the leader, node %d: %w", leader, err)
+	}
 	if err != nil {
 		return out, fmt.Errorf("metadata: the leader, node %d, does not respond: %w: %w", leader, err, kerr.RequestTimedOut)
 	}

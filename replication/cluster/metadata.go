@@ -63,6 +63,7 @@ type Config struct {
 	// Rules validates configurations. If it is nil, all are accepted.
 	Rules ConfigRules
 	// Forward sends a request to Metadata.Serve on another node. It is nil if this node is the only one.
+	// It returns NOT_CONTROLLER if it has sent nothing.
 	Forward func(ctx context.Context, node int32, request []byte) ([]byte, error)
 	// Leader returns the node that leads the metadata, or -1 while none is known. If it is nil, this node leads.
 	Leader func() int32

@@ -67,6 +67,8 @@ type Config struct {
 var (
 	// ErrUnreachable is returned if there is no connection to the node, or the connection ended before the response arrived.
 	ErrUnreachable = errors.New("transport: node is unreachable")
+	// ErrNotSent is the case of ErrUnreachable in which there is no connection, so the node cannot have got the request.
+	ErrNotSent = fmt.Errorf("%w", ErrUnreachable)
 	// ErrRefused is returned, with the reason, if the other node rejects this one. Retrying does not help until a
 	// configuration is changed or a process is stopped.
 	ErrRefused = errors.New("transport: refused")

@@ -318,7 +318,7 @@ func (l *link) send(k kind, group Group, parts [][]byte, done func(any, []byte, 
 	c := l.conn
 	if c == nil {
 		l.mu.Unlock()
-		done(nil, nil, ErrUnreachable)
+		done(nil, nil, ErrNotSent)
 		return func() {}
 	}
 	l.lastID++

@@ -44,7 +44,7 @@ func (p *Peer) Send(group Group, req any, done func(response any, err error)) {
 
 // Call sends a request to the peer's Config.Call handler, and blocks until the response arrives or ctx is done.
 //
-// Errors: ErrUnreachable, the context's error, and the text of the peer's error.
+// Errors: ErrUnreachable (which may be ErrNotSent), the context's error, and the text of the peer's error.
 func (p *Peer) Call(ctx context.Context, request []byte) ([]byte, error) {
 	type result struct {
 		response []byte
