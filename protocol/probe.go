@@ -37,7 +37,8 @@ func (p *probe) fill(v reflect.Value) {
 	if d, ok := v.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()
 	}
-	for _, f := range v.Fields() {
+	for i := range v.NumField() {
+		f := v.Field(i)
 		switch {
 		case f.Type() == typeTags:
 		case f.Kind() == reflect.Struct:
@@ -94,7 +95,8 @@ func (p *probe) structure(v reflect.Value) (*shape, error) {
 // emptyTagged clears the arrays of the struct v that are tagged fields, so that its tag section contains only the field
 // whose encoding is being examined. The other arrays get one element.
 func (p *probe) emptyTagged(v reflect.Value) {
-	for _, f := range v.Fields() {
+	for i := range v.NumField() {
+		f := v.Field(i)
 		if f.Kind() != reflect.Slice || f.Type().Elem().Kind() == reflect.Uint8 {
 			continue
 		}
