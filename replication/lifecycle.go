@@ -192,8 +192,10 @@ func (p *Partition) reopenLog(g *group, wait time.Duration) {
 		if err == nil {
 			p.logClosed = false
 			p.logger.Info("partition online")
+			// Its query makes the leader send again. It is also due if a commit index has named the leader before the next check.
+			next.wait.announce = !next.store.isOnlyVoter.Load()
 			p.useGroup(next)
-			p.node.detector.wake() // its query makes the leader send again
+			p.node.detector.wake()
 			return
 		}
 		p.rewriteUnsynced = p.rewriteUnsynced || !vfs.IsFull(err) // one of its syncs may have failed
