@@ -1,18 +1,10 @@
-# `make help` lists the targets, and tools/README.md explains them. Set variables after the target: `make crash ROUNDS=10`.
+# `make help` lists the targets, and tools/README.md explains them. Set variables after the target: `make sim SEEDS=10`.
 GO       ?= go
 BROKERS  ?= localhost:9092
 FUZZTIME ?= 30s
-LEADERSHIPS ?= 2000
-ROUNDS   ?= 40
 SEEDS    ?= $(if $(LONG),1000,300)
 FROM     ?= 1
-KILLS    ?= 20
-RUNS     ?= 20
-BESIDE   ?= 100
 SEED     ?= 0
-IDLETIME ?= 10s
-MINUTE   ?= 1m
-MOST     ?= 8
 SOAK     ?= 10m
 KGO      := v1.22.6
 # go test starts packages in the order of its arguments, so each list of packages begins with those that take longest.
@@ -28,13 +20,13 @@ RACE     ?= ./broker/brokertest ./replication ./broker ./testkit/await ./log ./b
 BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-long test-patterns patterns family hazards race race-build check golden released sim members planted mutants pages site cross explanations interop compare-kafka races followers producers
+SAME_BUILD := test test-all test-long test-patterns patterns family hazards race race-build check golden old-data sim stress planted mutants pages site cross explanations interop compare-kafka compare-strict followers producers
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) $(BUILD_FLAGS)
 $(filter-out race race-build,$(SAME_BUILD)): export CGO_ENABLED := 0
 
 # Tests take their seed from ONCELOG_SEED (internal/testing/testseed), and property tests from RAPID_SEED. SEED=n repeats a run.
 NEW_SEED := $(or $(filter-out 0,$(SEED)),$(shell date +%s))
-test-all test-long race crash judge: export ONCELOG_SEED = $(NEW_SEED)
+test-all test-long race stress: export ONCELOG_SEED = $(NEW_SEED)
 test-all test-long race: export RAPID_SEED = $(NEW_SEED)
 
 ##@ Daily work
@@ -196,28 +188,19 @@ soak: site ## run demos and faults in the playground for ten minutes, and measur
 
 ##@ Cause failures, then check every response that clients got
 
-crash: ## kill a broker ROUNDS times under load
-	$(GO) test -count=1 -run '^TestKilledUnderLoad$$' -v -timeout 30m ./cmd/oncelog/e2e -rounds $(ROUNDS) -seed $(SEED)
+STRESS_PKG = $(or $(PKG),./cmd/oncelog/e2e)
+stress: ## run the test RUN with the flags ARGS, for more kills, seeds or load than test-all has
+	@grep -qE '^func ($(value RUN))\(t ' $(STRESS_PKG)/*_test.go || \
+		{ echo 'RUN must name a test in $(STRESS_PKG). tools/README.md lists the tests of make stress, with their PKG and ARGS.'; exit 1; }
+	$(GO) test -C $(STRESS_PKG) -count=1 -vet=off -v -timeout 3h -run '^($(value RUN))$$' $(ARGS)
 
 producers: $(if $(PROGRAM),,build) ## stop, kill and pause brokers and fail their disks, under the clients of five libraries
 	tools/failover/run.sh -producers -trials '$(ONLY)' $(if $(QUICK),-quick) $(if $(PROGRAM),-program $(abspath $(PROGRAM)))
-
-judge: ## fuzz how three replicas append, with LEADERSHIPS changes of leader
-	$(GO) test -count=1 -run '^TestAppendFuzz$$' -v -timeout 30m ./replication -leaderships $(LEADERSHIPS)
 
 explore: build ## run the conformance suite's random sequences with new seeds for 10 minutes, across crashes
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	bin/oncelog conformance run --explore 10m --traces out/explore -b 127.0.0.1:30400 --restart "kill -9 \$$(cat $$dir/pid)" \
 		--start "bin/oncelog dev --headless --port 30400 --log-dirs $$dir/data & echo \$$! >$$dir/pid"
-
-members: ## fuzz moves of one partition with lost disks, power failures and broken links
-	$(GO) test -C replication -count=1 -run '^TestMembersFuzz$$' -timeout 60m -members $(SEEDS) -members-from $(FROM)
-
-fulldisk: ## fill disks of 24 MB under load, and kill the brokers on them (needs the right to mount)
-	$(GO) test -count=1 -run '^TestFullDisk|^TestKilledOnAFullDisk$$' -v -timeout 60m ./cmd/oncelog/e2e -fulldisk $(RUNS) -fulldisk-seed $(SEED)
-
-baddisk: ## make disks reject writes, then cut the power (needs the right to mount)
-	$(GO) test -count=1 -run '^TestBadDisk$$' -v -timeout 15m ./cmd/oncelog/e2e -baddisk 20
 
 planted: ## put known bugs into the broker, and check that the tests find them
 	$(GO) run ./internal/testing/planted/overlay bin/planted
@@ -235,9 +218,6 @@ endif
 mutants: ## count how many of 100 random changes to the broker the conformance suite finds
 	$(GO) run -C tools ./mutants -seed $(NEW_SEED) $(if $(DRAW),-draw $(DRAW)) $(if $(JOBS),-jobs $(JOBS)) $(ONLY)
 
-flood: ## send each array of each request with 100,000 elements to a broker that has 1 GiB (Linux)
-	$(GO) test -count=1 -run '^TestFloods$$' -v -timeout 120m ./cmd/oncelog/e2e -flood -flood-program '$(abspath $(PROGRAM))' -flood-only '$(ONLY)'
-
 ##@ Measure
 
 bench: ## run the micro-benchmarks
@@ -246,23 +226,8 @@ bench: ## run the micro-benchmarks
 figures: build ## measure oncelog beside Apache Kafka and kfake; write the figures of docs/results/performance.md
 	$(GO) run -C tools ./figures $(if $(QUICK),-quick) $(if $(WARMUPS),-warmups $(WARMUPS))
 
-failover: ## kill the leader KILLS times, and measure how long writes fail
-	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog/e2e -kills $(KILLS) -beside $(BESIDE)
-
 follower-latency: build ## measure the time from a producer to a consumer on a follower, on oncelog and on Apache Kafka
 	tools/failover/latency.sh
-
-group: ## have 500 members join one group, and measure time and CPU time until each has a partition
-	$(GO) test -count=1 -run '^TestLargeGroupSettles$$' -v ./cmd/oncelog/e2e -members 500
-
-find-scale: ## search 100 MB and 1 GB, or a tenth of FIND_MB and all of it; memory must not grow, and time only in proportion (Linux)
-	$(GO) test -count=1 -run '^TestFindScales$$' -v -timeout 30m ./cmd/oncelog/e2e -find-mb $(or $(FIND_MB),1000)
-
-idle: ## measure latency and memory with and without 1,000 idle and ten slow connections
-	$(GO) test -count=1 -run '^TestCrowdFigures$$' -v -timeout 30m ./cmd/oncelog/e2e -crowd $(IDLETIME)
-
-idle3: ## measure the CPU time of three brokers with 1,000 unused partitions
-	$(GO) test -count=1 -run '^TestIdleNodes$$' -v -timeout 60m ./cmd/oncelog/e2e -minute $(MINUTE) -most $(MOST)
 
 ##@ Compare with Kafka: other clients and other brokers
 
@@ -307,12 +272,6 @@ verifiable: build ## run Kafka's VerifiableProducer and VerifiableConsumer
 refused: build ## show what client libraries report when the broker rejects a record
 	tools/refused.sh
 
-schemas: ## compare which schemas are compatible with public responses of Confluent's registry
-	$(GO) test -count=1 -run '^TestPublicAnswers$$' -v ./internal/schema -folder $(abspath $(FOLDER))
-
-json-schemas: ## run the official tests of JSON Schema; SUITE is a checkout of json-schema-org/JSON-Schema-Test-Suite
-	$(GO) test -count=1 -run '^TestOfficialSuite$$' -v ./internal/schema/jsonschema -suite $(abspath $(SUITE))
-
 avro-compare: ## compare 2,000 random Avro schemas and their records with Apache Avro's Java library
 	ONCELOG_SEED=$(NEW_SEED) tools/avro/run.sh
 
@@ -331,7 +290,7 @@ find-kafka: ## write the same records to Apache Kafka and oncelog; compare the t
 compare-kafka: $(if $(PROGRAM),,build) ## send generated requests with edge values to Apache Kafka and oncelog; compare the results
 	GO=$(GO) tools/kafka/compare.sh $(or $(PROGRAM),bin/oncelog) -only '$(value ONLY)' $(if $(V),-v)
 
-races: $(if $(PROGRAM),,build) ## count how often Apache Kafka and oncelog dev --strict show each of Kafka's races
+compare-strict: $(if $(PROGRAM),,build) ## count how often Apache Kafka and oncelog dev --strict show each of Kafka's races
 	GO=$(GO) tools/kafka/races.sh $(or $(PROGRAM),bin/oncelog) -only '$(value ONLY)'
 
 reassign: build ## move replicas and elect leaders with Kafka's tools; compare the output
@@ -342,16 +301,13 @@ reassign: build ## move replicas and elect leaders with Kafka's tools; compare t
 release: ## make all that a release publishes in dist, install it in clean places and run it there; publishes nothing
 	tools/release/make.sh $(or $(ONLY),files module packages site image)
 
-released: build ## serve data directories that earlier releases wrote, and check them
+old-data: build ## serve data directories that earlier releases wrote, and check them
 	$(GO) test -count=1 -timeout 5m ./broker/brokertest/released -program $(CURDIR)/bin/oncelog
 
-listeners: ## try every mix of security protocols for the three listeners of a broker
-	$(GO) test -count=1 -run '^TestNoListenerIsMoreOpenThanItsSettings$$' -timeout 30m ./cmd/oncelog/e2e -listeners
-
-rolling: build ## upgrade and downgrade three brokers under load; OLD=program is the previous release, 616dea48 or later
+rolling: build ## upgrade and downgrade three brokers under load; OLD=program is the previous release, 27454560 or later
 	tools/rolling.sh $(OLD)
 
-record-release: build ## name the release NAME in the manual; with DATA=1, also record its data for make released
+record-release: build ## name the release NAME in the manual; with DATA=1, also record its data for make old-data
 	$(if $(NAME),,$(error NAME is missing, such as NAME=v1.2.0))
 	$(if $(DATA),$(GO) test -count=1 -run '^TestRecord$$' ./broker/brokertest/released -program $(CURDIR)/bin/oncelog -release $(NAME))
 	tools/release/docs.sh $(NAME)

@@ -11,7 +11,8 @@ import (
 
 var (
 	makeRule = regexp.MustCompile(`(?m)^([a-z0-9-]+):(.*)$`)
-	makeCall = regexp.MustCompile(`\bmake((?: +(?:[a-z][a-z0-9-]*|[A-Z]+=[^\s,}]*))+)`)
+	makeCall = regexp.MustCompile(`\bmake((?: +(?:[a-z][a-z0-9-]*|[A-Z]+=(?:'[^']*'|[^\s,}]*)))+)`)
+	variable = regexp.MustCompile(`[A-Z]+=('[^']*'|\S*)`)
 	comment  = regexp.MustCompile(`(?m)(^|\s)#.*$`)
 )
 
@@ -38,17 +39,13 @@ func makeTargets(t *testing.T) map[string]bool {
 // calledTargets returns the targets that the make commands of a script or workflow name.
 func calledTargets(script string) (targets []string) {
 	for _, call := range makeCall.FindAllStringSubmatch(comment.ReplaceAllString(script, ""), -1) {
-		for word := range strings.FieldsSeq(call[1]) {
-			if !strings.Contains(word, "=") {
-				targets = append(targets, word)
-			}
-		}
+		targets = append(targets, strings.Fields(variable.ReplaceAllString(call[1], ""))...)
 	}
 	return targets
 }
 
 func TestCalledTargets(t *testing.T) {
-	got := calledTargets("# make sure\n- {run: make sim LONG=1 typo A=b, apt: kcat}\nmake a && make b-c # make it\n")
+	got := calledTargets("# make sure\n- {run: make sim LONG=1 ARGS='-n x' typo A=b, apt: kcat}\nmake a && make b-c # make it\n")
 	if want := []string{"sim", "typo", "a", "b-c"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

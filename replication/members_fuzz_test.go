@@ -45,7 +45,8 @@ func TestMembersFuzz(t *testing.T) {
 				t.Parallel()
 				w := fuzzMembers(t, seed)
 				if w.violation != "" {
-					t.Errorf("%s\nthe same plan: make members SEEDS=1 FROM=%d\n%s", w.violation, seed, strings.Join(w.story, "\n"))
+					t.Errorf("%s\nthe same plan: make stress PKG=./replication RUN=TestMembersFuzz SEED=%d ARGS='-members 1'\n%s",
+						w.violation, seed, strings.Join(w.story, "\n"))
 				}
 				mu.Lock()
 				defer mu.Unlock()
@@ -55,7 +56,7 @@ func TestMembersFuzz(t *testing.T) {
 			})
 		}
 	})
-	fmt.Printf("members fuzzer: %d seeds from %d: %v\n", seeds, first, total) // make members shows it without -v
+	t.Logf("%d seeds from %d: %v", seeds, first, total)
 	for _, what := range slices.Concat(slices.Collect(maps.Keys(memberActions)), []string{"acknowledged", "move ended", "majority led"}) {
 		if seeds >= 20 && total[what] == 0 {
 			t.Errorf("inconclusive: %q never happened", what)

@@ -1,6 +1,6 @@
 #!/bin/bash
 # rolling.sh OLD: three brokers of an earlier release's program OLD are replaced by today's one after another, and back, while clients work; all that those were told is judged.
-# The oldest release that supports this is 616dea48.
+# The oldest release that supports this is 27454560.
 # Environment: PORT (27090); the six ports above it must be free. SECURITY (PLAINTEXT), SSL or SASL_SSL: how brokers connect to each other.
 # SECURITY is that of the controller listener, and BETWEEN (PLAINTEXT) that of inter.broker.listener.name. CLIENT_AUTH (none): the controller listener's
 # ssl.client.auth. Needs bin/oncelog (make build), and openssl for SSL.

@@ -33,7 +33,7 @@ jobs:
           - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
           - run: make find-kafka
           - run: make compare-kafka
-          - run: make races
+          - run: make compare-strict
           - run: make avro-compare protobuf-compare
           - {run: make image containers, apt: debian-archive-keyring, minutes: 45}
           - {run: make test-packages ALL=1, minutes: 45}
@@ -43,17 +43,19 @@ jobs:
           # Long runs
           - {run: make fuzz, minutes: 60}
           - run: make explore
-          - run: make failover
-          - run: make group
-          - run: make find-scale
-          - run: make idle3
+          - run: make stress RUN=TestFailover ARGS='-kills 20 -beside 100'
+          - run: make stress RUN=TestLargeGroupSettles ARGS='-members 500'
+          - run: make stress RUN=TestFindScales ARGS='-find-mb 1000'
+          - run: make stress RUN=TestIdleNodes ARGS='-minute 1m'
           - run: make soak
-          - {run: make crash judge members, minutes: 120}
+          - {run: make stress RUN=TestKilledUnderLoad ARGS='-rounds 40', minutes: 45}
+          - {run: make stress PKG=./replication RUN=TestAppendFuzz ARGS='-leaderships 2000', minutes: 45}
+          - {run: make stress PKG=./replication RUN=TestMembersFuzz, minutes: 75}
           - {run: make sim LONG=1, minutes: 75}
           - run: make chaos LONG=1
           - run: make chaos MOVES=1 && make chaos GROUPS=1 && make chaos SHARES=1
-          - {run: make flood, minutes: 135}
-          - {run: make listeners, minutes: 45}
+          - {run: make stress RUN=TestFloods ARGS=-flood, minutes: 135}
+          - {run: make stress RUN=TestNoListenerIsMoreOpenThanItsSettings ARGS=-listeners, minutes: 45}
           - {run: make test-all, apt: strace, minutes: 45}
           - {run: make race, minutes: 45} # like test-all, with new seeds; .ci/run has fixed ones
           - {run: make race RACE=./cmd/... && make race RACE=./protocol/..., minutes: 60}
@@ -61,7 +63,9 @@ jobs:
           - run: make build && ONCELOG_SEED=$(date +%s) tools/pages/run.sh -run TestGeneratedVisits -seeds 50
           - run: GOMEMLIMIT=off make test-all PKG=./cmd/oncelog/e2e RUN=TestRoutesHaveBoundedMemory # garbage counts too
           # The disk tests skip themselves unless they may mount file systems.
-          - {run: 'sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make fulldisk baddisk', minutes: 90}
+          - run: sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make stress RUN='TestFullDisk.*|TestKilledOnAFullDisk' ARGS='-fulldisk 20'
+            minutes: 75
+          - run: sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make stress RUN=TestBadDisk ARGS='-baddisk 20'
     name: ${{ matrix.run }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.minutes || 30 }}

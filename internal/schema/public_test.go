@@ -37,7 +37,7 @@ type publicFile struct {
 // without them.
 func TestPublicAnswers(t *testing.T) {
 	if *folder == "" {
-		t.Skip("make schemas FOLDER=... compares with public answers")
+		t.Skip("needs -folder, a directory with public responses; see make stress in tools/README.md")
 	}
 	total, same := 0, 0
 	err := filepath.WalkDir(*folder, func(path string, _ fs.DirEntry, err error) error {

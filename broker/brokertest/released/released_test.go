@@ -48,7 +48,7 @@ func TestReleasedFolders(t *testing.T) {
 // may be years later, and clients read the same topics, records, configs and quotas as then.
 func TestProgramServesFolders(t *testing.T) {
 	if *program == "" || *release != "" {
-		t.Skip("runs a program: it needs -program, as make released gives it")
+		t.Skip("runs a program: it needs -program, as make old-data gives it")
 	}
 	forEach(t, func(t *testing.T, dir string, _ time.Time, facts []string) {
 		p := launch(t, dir, len(brokersIn(t, dir)))

@@ -26,7 +26,6 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
-// crowdTime is set by make idle.
 var crowdTime = flag.Duration("crowd", 0, "how long TestCrowdFigures measures an active client, each time with and without a crowd beside it; 0 skips it")
 
 const (
@@ -75,10 +74,10 @@ func raceDetector() bool {
 }
 
 // TestCrowdFigures prints the latency of an active client and the broker's memory, alternately without and with many
-// idle and slow connections. It asserts no limits and is skipped without -crowd; make idle runs it.
+// idle and slow connections. It asserts no limits and is skipped without -crowd.
 func TestCrowdFigures(t *testing.T) {
 	if *crowdTime == 0 {
-		t.Skip("measures for a time that -crowd says: make idle")
+		t.Skip("needs a duration: make stress RUN=TestCrowdFigures ARGS='-crowd 10s'")
 	}
 	p := startForCrowd(t)
 	measure(t, p, "warm-up")

@@ -111,10 +111,10 @@ func searchCosts(t *testing.T, p *process, topic string, count int) map[string]s
 }
 
 // With ten times the data, a record search (GET /api/find or oncelog find) needs about the same memory and at most 15
-// times as long. make find-scale runs it.
+// times as long. It is skipped without -find-mb.
 func TestFindScales(t *testing.T) {
 	if *findMB == 0 {
-		t.Skip("make find-scale runs it")
+		t.Skip("needs a size: make stress RUN=TestFindScales ARGS='-find-mb 1000'")
 	}
 	dev := []string{"dev", "--port", "0", "--console-port", "0", "--log-dirs", t.TempDir()}
 	p := start(t, append(dev, "--topic", "small:4", "--topic", "large:4", "--topic", "million:4")...)

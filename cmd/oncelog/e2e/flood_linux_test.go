@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	floodFull    = flag.Bool("flood", false, "run the full form of TestFloods: make flood")
+	floodFull    = flag.Bool("flood", false, "run the full form of TestFloods")
 	floodProgram = flag.String("flood-program", "", "the broker of TestFloods, instead of this code")
 	floodOnly    = flag.String("flood-only", "", "a regular expression that selects cases of TestFloods")
 )

@@ -15,14 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// groupSize is set by make group.
 var groupSize = flag.Int("members", 0, "how many members TestLargeGroupSettles has join one group; 0 skips it")
 
 // TestLargeGroupSettles lets many members of the new consumer protocol (KIP-848) join one group concurrently. Each must
 // have its partition within three heartbeat intervals, and the broker may use at most half a core meanwhile.
 func TestLargeGroupSettles(t *testing.T) {
 	if *groupSize == 0 {
-		t.Skip("takes as many members as -members says: make group")
+		t.Skip("needs a number of members: make stress RUN=TestLargeGroupSettles ARGS='-members 500'")
 	}
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", fmt.Sprint("orders:", *groupSize))
 	var clients []*kgo.Client // each is shared by many members

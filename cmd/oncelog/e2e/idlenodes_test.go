@@ -51,7 +51,7 @@ type idleTrio struct {
 // epoch, which each election raises.
 func TestIdleNodes(t *testing.T) {
 	if *idleNodesMinute == 0 {
-		t.Skip("measures for five times what -minute says: make idle3")
+		t.Skip("needs a duration: make stress RUN=TestIdleNodes ARGS='-minute 1m'")
 	}
 	if runtime.GOOS != "linux" {
 		t.Skip("the processor time of a process is read from /proc")

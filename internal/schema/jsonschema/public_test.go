@@ -16,7 +16,7 @@ var suite = flag.String("suite", "", "a checkout of json-schema-org/JSON-Schema-
 // Schema Test Suite. The files are not part of the project, and the test is skipped without -suite.
 func TestOfficialSuite(t *testing.T) {
 	if *suite == "" {
-		t.Skip("make json-schemas SUITE=... runs the official tests of JSON Schema")
+		t.Skip("needs -suite, a checkout of the official tests of JSON Schema; see make stress in tools/README.md")
 	}
 	for directory, draft := range map[string]string{
 		"draft4": "draft-04", "draft6": "draft-06", "draft7": "draft-07", "draft2019-09": "draft/2019-09", "draft2020-12": "draft/2020-12",
