@@ -324,10 +324,7 @@ func (b *core) register(ctx context.Context, node cluster.Broker) error {
 		for kerr.IsRetriable(err) && sleep.For(ctx, coordinatorRetry) { // setting a level twice stores it once
 			err = b.metadata.SetFeature(ctx, name, level)
 		}
-		if name == cluster.ShareVersion && errors.Is(err, kerr.InvalidUpdateVersion) {
-			// During an upgrade, the controller may refuse this level while a broker is down.
-			b.logger.Warn("the feature keeps its level", "feature", name, "level", b.image().Feature(name), "error", err)
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 	}

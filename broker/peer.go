@@ -47,7 +47,7 @@ const (
 	peerReadOffers                     // follower: confirm that it would serve a consumer
 	peerDeadLetters                    // partition leader: append a batch of dead letters
 	peerResumeLetters                  // partition leader: write the dead letters that stored states require
-	peerFeatures                       // any node: report the supported feature levels, for a controller of 616dea48
+	_                                  // not in use; the calls below keep their numbers
 	peerLateTopics                     // any node: begin or end a late change of topics, in the strict mode
 	peerLateMarkers                    // any node: respond once the late markers are written, in the strict mode
 	peerBeginReset                     // any node: discard the requests of clients that have disconnected
@@ -148,8 +148,6 @@ func (b *core) servePeer(ctx context.Context, from int32, body []byte) ([]byte, 
 		return deadLetters{b}.serve(ctx, body)
 	case peerResumeLetters:
 		return handlePeerCall(body, b.resumeLocal)
-	case peerFeatures:
-		return json.Marshal(cluster.SupportedFeatures())
 	case peerBeginReset:
 		b.beginReset(ctx)
 		return json.Marshal(struct{}{})

@@ -21,7 +21,7 @@ func (m *Metadata) JoinBroker(ctx context.Context, id int32, address, rack strin
 // RegisterBroker stores a broker and its addresses in the metadata, and creates the cluster if there is none. It waits
 // for a leader until ctx is done. The returned broker has the epoch of this registration.
 func (m *Metadata) RegisterBroker(ctx context.Context, b Broker) (*Broker, error) {
-	if _, err := m.retryChange(ctx, change{Register: &b, ShareVersion: SupportedFeatures()[ShareVersion].Max}); err != nil {
+	if _, err := m.retryChange(ctx, change{Register: &b}); err != nil {
 		return nil, err
 	}
 	registered, ok := m.Image().Broker(b.ID)

@@ -34,10 +34,6 @@ type change struct {
 	Reset         *resetRequest         `json:"reset,omitempty"`
 	MoveClock     *clockRequest         `json:"moveClock,omitempty"`
 	Forget        []UUID                `json:"forgetTopics,omitempty"`
-
-	// ShareVersion is the newest level that the broker in Register supports. It is sent only for
-	// rolling upgrades, in which the controller may still check it.
-	ShareVersion int16 `json:"shareVersion,omitempty"`
 }
 
 // addPartitionsRequest asks to grow a topic to Count partitions.
@@ -70,9 +66,6 @@ type outcome struct {
 	Refused []refused `json:"refused,omitempty"`
 	// ACLs lists the rules that each filter removed. It is null if the change was not about ACLs.
 	ACLs [][]acl.Rule `json:"acls"`
-	// ClockMoved is true if the clock was moved. It is sent only for rolling upgrades, in which a
-	// broker may take a response without this field for a failure.
-	ClockMoved bool `json:"clockMoved,omitempty"`
 
 	refused // the error that rejected the whole change
 }
@@ -280,9 +273,7 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 		case len(c.Forget) > 0:
 			return decideForget(img, c.Forget, in.time), nil
 		case c.MoveClock != nil:
-			commands, err = decideClock(img, *c.MoveClock, in.time)
-			out.ClockMoved = err == nil
-			return commands, err
+			return decideClock(img, *c.MoveClock, in.time)
 		default:
 			return nil, nil
 		}
