@@ -1,13 +1,12 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"log/slog"
-	"os"
 	"runtime"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,8 +18,8 @@ import (
 )
 
 var (
-	fuzzLeaderships = flag.Int("leaderships", 0, "run the append fuzz until there were this many leaderships")
-	fuzzSeed        = flag.Uint64("seed", 0, "run the append fuzz with this seed only")
+	fuzzRuns = flag.Uint64("runs", 0, "how many seeds TestAppendFuzz runs; 0: 80, or one with -short")
+	fuzzSeed = flag.Uint64("seed", 0, "run the append fuzz with this seed only")
 )
 
 // soloEvery selects the runs with one voter instead of three: one in this many.
@@ -28,17 +27,6 @@ const soloEvery = 5
 
 // viaRaftEvery selects the single-voter runs that append through Raft, as during a membership change: one in this many.
 const viaRaftEvery = 2 * soloEvery
-
-// fuzzTime returns how long TestAppendFuzz runs: ONCELOG_FUZZ_SECONDS, or 5 seconds by default.
-func fuzzTime() time.Duration {
-	if s, err := strconv.Atoi(os.Getenv("ONCELOG_FUZZ_SECONDS")); err == nil {
-		return time.Duration(s) * time.Second
-	}
-	if testing.Short() {
-		return 0 // one run
-	}
-	return 5 * time.Second
-}
 
 // TestAppendFuzz runs three replicas, or in some runs one, and idempotent producers with five batches in flight,
 // while leaders change, disks fail and nodes are cut off. Every acknowledged batch must be
@@ -48,16 +36,16 @@ func TestAppendFuzz(t *testing.T) {
 		t.Log(runFuzz(t, *fuzzSeed, nil))
 		return
 	}
-	start, seed := time.Now(), testseed.Get(t)
-	var total fuzzCount
-	for bubbles := 0; ; bubbles++ {
-		if *fuzzLeaderships > 0 && total.leaderships >= *fuzzLeaderships ||
-			*fuzzLeaderships == 0 && bubbles > 0 && time.Since(start) > fuzzTime() || t.Failed() {
-			t.Logf("%d bubbles: %v", bubbles, total)
-			return
-		}
-		total.add(runFuzz(t, seed+uint64(bubbles), nil))
+	runs := cmp.Or(*fuzzRuns, 80)
+	if testing.Short() {
+		runs = cmp.Or(*fuzzRuns, 1)
 	}
+	first := testseed.Get(t)
+	var total fuzzCount
+	for seed := first; seed < first+runs && !t.Failed(); seed++ {
+		total.add(runFuzz(t, seed, nil))
+	}
+	t.Log(total)
 }
 
 type fuzzCount struct {

@@ -27,7 +27,7 @@ import (
 //	members_fuzz_judge_test.go       what must hold
 
 var (
-	memberSeeds = flag.Uint64("members", 0, "how many seeds TestMembersFuzz runs; 0: 300, or 20 with -short")
+	memberSeeds = flag.Uint64("members", 0, "how many seeds TestMembersFuzz runs; 0: 300, or one with -short")
 	firstMember = flag.Uint64("members-from", 0, "its first seed; 0: derived from ONCELOG_SEED")
 )
 
