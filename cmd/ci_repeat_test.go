@@ -79,6 +79,14 @@ func TestAnIntermittentBrowserTestIsNamed(t *testing.T) {
 	}
 }
 
+// The gate selects browser tests with flags. Their repetition has the same flags, but selects only the failed test.
+func TestARepetitionKeepsTheFlags(t *testing.T) {
+	c := newSuiteCheckout(t, fmt.Sprintf(smallSuite, "", "TestRare", "if first || !testing.Short() { t.Fail() }"), "")
+	c.standIn("make", "tools/pages/run.sh -run Rare -short")
+	c.run(0, "has the first:\n  TestRare\n", ".ci/run", "pages")
+	c.wantAttempts("121")
+}
+
 func TestARepetitionHidesNoOtherFailure(t *testing.T) {
 	const twice, broken = "did not pass at its second attempt", "the run itself has failed"
 	const rare, loss = "TestRare", "TestDemosEndInTheBrowserAsInTheBinary"

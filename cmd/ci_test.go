@@ -90,41 +90,69 @@ func TestWorkflowRunsEveryGroup(t *testing.T) {
 	}
 }
 
-func TestGroupsAddUpToTheWholeRun(t *testing.T) {
+func TestGroupsAddUpToTheFullRun(t *testing.T) {
 	c := newCheckout(t)
-	parts := []string{"build", "race-build"} // a group builds what it needs
+	var parts []string
 	for _, group := range c.groups() {
-		parts = append(parts, c.made(group)...)
+		parts = append(parts, c.made(group, "7")...)
 	}
-	whole := c.made()
-	if i := slices.Index(whole, "race SEED=1"); i >= 0 {
-		whole = slices.Replace(whole, i, i+1, "race SEED=1 HALF=1", "race SEED=1 HALF=2")
-	}
+	full := c.made("full", "7")
 	slices.Sort(parts)
-	slices.Sort(whole)
-	if !slices.Equal(parts, whole) {
-		t.Errorf("the groups make\n%q\nbut the whole run makes\n%q", parts, whole)
+	slices.Sort(full)
+	if !slices.Equal(parts, full) {
+		t.Errorf("the groups make\n%q\nbut the full run makes\n%q", parts, full)
 	}
-	if !slices.Contains(whole, "test") || len(slices.Compact(slices.Clone(whole))) != len(whole) {
-		t.Errorf("the whole run makes %q, want test among them and nothing twice", whole)
+	if len(slices.Compact(slices.Clone(full))) != len(full) {
+		t.Errorf("the full run makes something twice: %q", full)
+	}
+}
+
+func TestTheFullRunHasEachTargetOfTheGate(t *testing.T) {
+	c := newCheckout(t)
+	targets := []string{"site"} // make pages builds it
+	for _, call := range c.made("full") {
+		targets = append(targets, strings.Fields(call)[0])
+	}
+	for _, call := range c.made() {
+		if !slices.Contains(targets, strings.Fields(call)[0]) {
+			t.Errorf("the gate makes %s, but no group does", call)
+		}
 	}
 }
 
 // Without SEED, some targets take their seed from the clock. With it, make sim would run only one seed.
-func TestTheRunHasFixedSeedsAndAFixedOrder(t *testing.T) {
+func TestTheGateAndTheGroupsHaveFixedSeeds(t *testing.T) {
 	c := newCheckout(t)
 	rule := regexp.MustCompile(`(?m)^(.*): export ONCELOG_SEED = `).FindStringSubmatch(readFile(t, "Makefile"))
 	if rule == nil {
 		t.Fatal("no target of the Makefile sets ONCELOG_SEED")
 	}
-	for _, call := range c.made() {
+	calls := c.made()
+	for _, group := range c.groups() {
+		calls = append(calls, c.made(group)...)
+	}
+	for _, call := range calls {
 		words := strings.Fields(call)
 		if got, want := slices.Contains(words, "SEED=1"), slices.Contains(strings.Fields(rule[1]), words[0]); got != want {
 			t.Errorf("make %s has a fixed seed: %v, want %v", call, got, want)
 		}
 	}
-	c.standIn("make", `echo "$1 with$GOFLAGS."`)
-	c.run(0, "test with.", ".ci/run", "test")
+}
+
+func TestTheFullRunTakesANewSeedAndSaysHowToRepeatIt(t *testing.T) {
+	c := newCheckout(t)
+	c.uninstall("date")
+	c.standIn("date", "echo 1234")
+	calls := c.made("full")
+	for _, want := range []string{
+		"test-all SEED=1234", "race SEED=1234", "sim SEEDS=300 FROM=1234", "sim-race FROM=1234", "pages ONCELOG_SEED=1234",
+	} {
+		if !slices.Contains(calls, want) {
+			t.Errorf("make %s is missing in %q", want, calls)
+		}
+	}
+	c.standIn("make", `test "$1" != sim`)
+	c.run(1, ".ci/run GROUP 1234\n", ".ci/run", "full")
 }
 
 func TestTheRunEndsWithTheSecondsOfEachStep(t *testing.T) {
@@ -158,9 +186,15 @@ func TestAnInterruptedRunHasNotPassed(t *testing.T) {
 
 func TestEveryStepCanFailTheRun(t *testing.T) {
 	c := newCheckout(t)
-	for _, call := range sweep.Slice(0, c.made()) {
-		c.standIn("make", `test "$*" != "`+call+`"`)
+	gate := c.made()
+	full := c.made("full", "7")
+	for _, call := range sweep.Slice(0, gate) {
+		c.standIn("make", `test "$*" != '`+call+`'`)
 		c.run(1, "== FAILED", ".ci/run")
+	}
+	for _, call := range sweep.Slice(0, full) {
+		c.standIn("make", `test "$*" != '`+call+`'`)
+		c.run(1, "== FAILED", ".ci/run", "full", "7")
 	}
 	c.standIn("make", "exit 1")
 	for _, group := range sweep.Slice(0, c.groups()) {
@@ -191,16 +225,20 @@ func TestTheRunBeginsWithTheShortTestsAndListsAllFailures(t *testing.T) {
 	}
 }
 
-func TestUnknownGroupIsRejected(t *testing.T) {
+func TestAnUnknownGroupOrAWrongSeedIsRejected(t *testing.T) {
 	c := newCheckout(t)
 	c.run(2, `there is no group "tset"`, ".ci/run", "tset")
 	c.run(2, `there is no group ""`, ".ci/run", "")
-	c.run(2, `there is no group "test lint"`, ".ci/run", "test", "lint")
+	c.run(2, `can follow test, not "lint"`, ".ci/run", "test", "lint")
+	c.run(2, `can follow full, not "1 2"`, ".ci/run", "full", "1", "2")
+	for _, seed := range []string{"", "0", "010", "-1", "4294967296", "18446744073709551617"} {
+		c.run(2, "only a seed from 1 to 4294967295", ".ci/run", "full", seed)
+	}
 }
 
 func TestLongTestsAreNotSkippedSilently(t *testing.T) {
 	c := newCheckout(t)
-	c.run(0, "SKIPPED TestDisk\n== seconds", ".ci/run")
+	c.run(0, "SKIPPED TestDisk\n== seconds", ".ci/run", "full")
 	for _, program := range []string{"prlimit", "strace"} {
 		c.uninstall(program)
 		c.run(1, program+" is missing", ".ci/run", "long")

@@ -1,5 +1,5 @@
-# Every push and pull request runs the groups of .ci/run side by side on Linux, and an end-to-end test on macOS and Windows.
-# macOS also runs the short tests. For a tag, release.yml runs them before it publishes.
+# Every push and pull request runs the groups of .ci/run full side by side on Linux, with fixed seeds, and an end-to-end test on
+# macOS and Windows. macOS also runs the short tests. For a tag, release.yml runs them before it publishes.
 name: build
 on:
   pull_request:
@@ -13,9 +13,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [check, clients, lint, long, pages, planted, race1, race2, sim, test]
+        group: [check, clients, lint, long, packages, pages, patterns, planted, race, sim, test, waits]
     runs-on: ubuntu-24.04 # has the version of ShellCheck that tools/lint.sh requires
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: ./.github/actions/toolchains

@@ -1,4 +1,5 @@
-# Once a week, this runs the targets that need other programs, or that take too long for .ci/run. tools/README.md describes them.
+# Once a week, this runs the targets that need other programs, or that take too long for .ci/run full, and those with seeds
+# again with new ones. tools/README.md describes them.
 # The runner has Docker, OpenSSL and jq. The scripts fetch Kafka and the client libraries themselves.
 name: weekly
 on:
@@ -17,6 +18,7 @@ jobs:
           # Real clients and Kafka's tools
           - run: make interop
           - run: make interop LOGIN=SCRAM-SHA-512
+          - {run: make interop CELLS=., minutes: 180}
           - run: make explanations
           - run: make tools reassign
           - run: make registry
@@ -29,6 +31,8 @@ jobs:
           - {run: make waits WAITS=faults, minutes: 45}
           - run: make followers
           - run: make producers
+          - run: make outages
+          - {run: make family, minutes: 180}
           - {run: make try, apt: sqlite3, minutes: 180}
           - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
           - run: make find-kafka
@@ -49,18 +53,19 @@ jobs:
           - run: make stress RUN=TestIdleNodes ARGS='-minute 1m'
           - run: make soak
           - {run: make stress RUN=TestKilledUnderLoad ARGS='-rounds 40', minutes: 45}
-          - {run: make stress PKG=./replication RUN=TestAppendFuzz ARGS='-leaderships 2000', minutes: 45}
+          - {run: make stress PKG=./replication RUN=TestAppendFuzz ARGS='-runs 500', minutes: 45}
           - {run: make stress PKG=./replication RUN=TestMembersFuzz, minutes: 75}
-          - {run: make sim LONG=1, minutes: 75}
+          - {run: make sim LONG=1 FROM=$(date +%s), minutes: 75}
           - run: make chaos LONG=1
           - run: make chaos MOVES=1 && make chaos GROUPS=1 && make chaos SHARES=1
           - {run: make stress RUN=TestFloods ARGS=-flood, minutes: 135}
           - {run: make stress RUN=TestNoListenerIsMoreOpenThanItsSettings ARGS=-listeners, minutes: 45}
-          - {run: make test-all, apt: strace, minutes: 45}
-          - {run: make race, minutes: 45} # like test-all, with new seeds; .ci/run has fixed ones
+          - {run: make test-all, apt: strace, minutes: 60}
+          - {run: make race, minutes: 60}
+          - run: make sim-race FROM=$(date +%s)
           - {run: make race RACE=./cmd/... && make race RACE=./protocol/..., minutes: 60}
-          - {run: make pages, minutes: 45} # unlike .ci/run, it repeats no failed test
-          - run: make build && ONCELOG_SEED=$(date +%s) tools/pages/run.sh -run TestGeneratedVisits -seeds 50
+          - {run: make pages ONCELOG_SEED=$(date +%s), minutes: 45} # unlike .ci/run, it repeats no failed test
+          - run: make pages ONCELOG_SEED=$(date +%s) ONLY=TestGeneratedVisits ARGS=-seeds=50
           - run: GOMEMLIMIT=off make test-all PKG=./cmd/oncelog/e2e RUN=TestRoutesHaveBoundedMemory # garbage counts too
           # The disk tests skip themselves unless they may mount file systems.
           - run: sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make stress RUN='TestFullDisk.*|TestKilledOnAFullDisk' ARGS='-fulldisk 20'

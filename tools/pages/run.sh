@@ -3,8 +3,8 @@
 # Needs bin/oncelog and dist/site (make build site), and npm. Screenshots go to out/pages.
 # If root has no Chromium, it installs Debian's headless shell, which needs half the time of a whole Chromium.
 # axe-core, which checks accessibility, comes from npm into a cache outside of the repository.
-# If ONCELOG_INTERMITTENT names a file and there are no flags, each failed test is repeated once, alone. The names of those that
-# then pass are appended to that file. Only .ci/run sets it. Nothing is repeated after a panic, a timeout of the suite, or a failure
+# If ONCELOG_INTERMITTENT names a file, each failed test is repeated once, alone. The names of those that then pass are
+# appended to that file. Only .ci/run sets it. Nothing is repeated after a panic, a timeout of the suite, or a failure
 # of the test that checks records for loss. out/ci/pages-first-attempt.log keeps the output of a failed first attempt.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -41,7 +41,7 @@ only_tests_failed() {
   awk '/^FAIL\t/ { packages++; if (last != "FAIL") broken = 1 } { last = $0 } END { exit broken || !packages }' "$1"
 }
 
-# repeat_failed LOG runs each failed test of the log again. It exits unless all of them pass.
+# repeat_failed LOG [FLAG...] runs each failed test of the log again. It exits unless all of them pass.
 repeat_failed() {
   local failed name output
   failed=$(awk '/^--- FAIL: / { print $3 }' "$1")
@@ -54,7 +54,7 @@ repeat_failed() {
       echo "pages: $name is not repeated, because it checks records for loss"
       exit 1
     fi
-    if ! output=$(run_tests -v -run "^$name\$" 2>&1) || [[ $output != *"--- PASS: $name ("* ]]; then
+    if ! output=$(run_tests "${@:2}" -v -run "^$name\$" 2>&1) || [[ $output != *"--- PASS: $name ("* ]]; then
       printf '%s\n' "$output" "pages: $name did not pass at its second attempt either"
       exit 1
     fi
@@ -64,14 +64,14 @@ repeat_failed() {
 }
 
 go vet ./...
-if test -z "${ONCELOG_INTERMITTENT-}" || test $# != 0; then
+if test -z "${ONCELOG_INTERMITTENT-}"; then
   run_tests "$@"
   exit
 fi
 first=../../out/ci/pages-first-attempt.log
 mkdir -p "${first%/*}"
-if run_tests 2>&1 | tee "$first"; then
+if run_tests "$@" 2>&1 | tee "$first"; then
   rm "$first"
 else
-  repeat_failed "$first"
+  repeat_failed "$first" "$@"
 fi

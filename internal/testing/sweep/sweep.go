@@ -1,5 +1,5 @@
 // Package sweep selects the cases of a test that takes more than two seconds for all of them. With -short, one case runs.
-// make test-long finds each test that calls this package, and runs all its cases.
+// make test-all runs all of them.
 package sweep
 
 import (

@@ -11,7 +11,7 @@ import (
 )
 
 // Get returns the number in the environment variable ONCELOG_SEED, or 1 if it is not set, and logs it.
-// So make test makes the same choices each time, while make test-all and make race set a new seed.
+// So make test makes the same choices each time, while make test-all, make race and make stress set a new seed.
 func Get(t testing.TB) uint64 {
 	t.Helper()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ONCELOG_SEED"), "1"), 10, 64)
