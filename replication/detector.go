@@ -80,7 +80,8 @@ func (d *detector) checkLeaders(ctx context.Context) bool {
 		if elects && g.isDeposedOnlyVoter() {
 			g.campaign()
 		}
-		if g.transport.awaitsLeader() || g.wait.announce || elects && d.suspectsLeader(p) {
+		announces := g.wait.announce && !p.isElected() // a query makes the others drop its sender as their leader
+		if g.transport.awaitsLeader() || announces || elects && d.suspectsLeader(p) {
 			suspected = append(suspected, p)
 		}
 	}

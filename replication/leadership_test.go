@@ -42,6 +42,7 @@ func inClusterWith(t *testing.T, cfg Config, test func(t *testing.T, c *cluster,
 // elect makes node id campaign until it is the ready leader, and lets the others catch up. It fails the test after 20
 // attempts. One may not suffice, because a candidate ignores TimeoutNow until its election timer fires.
 func (c *cluster) elect(id int32) {
+	time.Sleep(2 * minCheckPause) // the first query of a replica that has just opened must not arrive after its election
 	for range 20 {
 		c.campaign(id)
 		time.Sleep(30 * time.Second)
