@@ -101,29 +101,9 @@ func (a Act) breaksBroker() bool {
 // Inside reports whether the fault action a requires access to the internals of an oncelog broker.
 func (a Act) Inside() bool { return kinds[a].inside }
 
-// Saved tries and rules that programs have built may spell LoseAnswer, and the value "response" of
-// Rule.At, like this.
-const (
-	savedLoseAnswer = "lose-answer"
-	savedAtResponse = "answer"
-)
-
-// UnmarshalText sets a to the act with the given name, in either spelling that Parse accepts.
-func (a *Act) UnmarshalText(name []byte) error {
-	*a = Act(name).respelled()
-	return nil
-}
-
-func (a Act) respelled() Act {
-	if a == savedLoseAnswer {
-		return LoseAnswer
-	}
-	return a
-}
-
 // actOf returns the act with the given name, or an error that suggests valid names.
 func actOf(name string) (Act, error) {
-	act := Act(name).respelled()
+	act := Act(name)
 	if _, ok := kinds[act]; ok {
 		return act, nil
 	}

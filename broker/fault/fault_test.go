@@ -43,8 +43,6 @@ func TestARuleIsReadAsItIsWritten(t *testing.T) {
 		"delay for=2s at=response times=all":   "delay times=all for=2s at=response",
 		"error code=not_leader_or_follower":    "error times=1 code=NOT_LEADER_OR_FOLLOWER",
 		"error code=NOT_LEADER_FOR_PARTITION":  "error times=1 code=NOT_LEADER_OR_FOLLOWER",
-		"lose-answer":                          "lose-response times=1",
-		"close at=answer":                      "close times=1 at=response",
 		"error code=6 nth=3 times=2":           "error nth=3 times=2 code=NOT_LEADER_OR_FOLLOWER",
 		"drop api=AlterPartitionReassignments": "drop api=AlterPartitionAssignments times=1",
 		"drop api=AlterPartitionAssignments":   "drop api=AlterPartitionAssignments times=1",
@@ -474,22 +472,21 @@ func TestARuleIsASentence(t *testing.T) {
 	}
 }
 
-// A program may build a Rule itself, with either spelling of a saved rule.
-func TestAddKeepsTheMeaningOfARuleThatWasNotParsed(t *testing.T) {
-	for want, rule := range map[string]Rule{
-		"close at=response": {Act: Close, At: "answer"},
-		"delay at=response": {Act: Delay, At: "response"},
-		"lose-response at=": {Act: "lose-answer"},
+// A program may build a Rule itself. With a name that Parse refuses, it would count hits that do something else, or nothing.
+func TestAddChecksARuleThatWasNotParsed(t *testing.T) {
+	for _, c := range []struct {
+		rule Rule
+		want string // a part of the error, or "" for none
+	}{
+		{Rule{Act: Delay, At: "response"}, ""},
+		{Rule{Act: LoseAnswer}, ""},
+		{Rule{Act: Close, At: "answer"}, "request or response"},
+		{Rule{Act: "lose-answer"}, `unknown fault "lose-answer"`},
+		{Rule{}, `unknown fault ""`},
 	} {
-		var s Set
-		if _, err := s.Add(rule); err != nil {
-			t.Fatal(err)
+		_, err := new(Set).Add(c.rule)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%q at=%s: got %v, want %q", c.rule.Act, c.rule.At, err, c.want)
 		}
-		if got := s.List()[0].Rule; string(got.Act)+" at="+got.At != want {
-			t.Errorf("%+v, want %s", got, want)
-		}
-	}
-	if _, err := new(Set).Add(Rule{Act: Close, At: "reply"}); err == nil || !strings.Contains(err.Error(), "request or response") {
-		t.Errorf("At=reply: %v, want an error with the valid values", err)
 	}
 }

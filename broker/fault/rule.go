@@ -193,7 +193,7 @@ var keys = [...]key{
 	durationKey("for", func(r *Rule) *time.Duration { return &r.For }),
 	durationKey("after", func(r *Rule) *time.Duration { return &r.After }),
 	durationKey("by", func(r *Rule) *time.Duration { return &r.By }),
-	valueKey("at", false, "request or response", func(r *Rule) *string { return &r.At }, "request", parseAt),
+	choiceKey("at", false, func(r *Rule) *string { return &r.At }, "request", "response"),
 	choiceKey("then", false, func(r *Rule) *string { return &r.Then }, "close", "hang"),
 	choiceKey("as", false, func(r *Rule) *string { return &r.As }, "broken", "full"),
 	countKey("behind", false, func(r *Rule) *int64 { return &r.Behind }),
@@ -259,14 +259,6 @@ func durationKey(name string, at func(*Rule) *time.Duration) key {
 		d, err := time.ParseDuration(text)
 		return d, err == nil && d >= 0 && d <= maxDuration
 	})
-}
-
-// parseAt returns the value of Rule.At for text.
-func parseAt(text string) (string, bool) {
-	if text == savedAtResponse {
-		return "response", true
-	}
-	return text, text == "request" || text == "response"
 }
 
 func parseIdle(text string) (string, bool) { return text, text == "any" || text == "no" }

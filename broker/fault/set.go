@@ -122,15 +122,13 @@ func (s *Set) Tell(r *event.Ring) {
 
 // Add activates a fault rule and returns its ID. A finished rule stays in the set, so that the faults it triggered can
 // be queried, until its place is needed. Add returns an error if the set has MaxRules unfinished rules,
-// or if r.At is not valid.
+// or if r.Act or r.At is not valid.
 func (s *Set) Add(r Rule) (string, error) {
-	r.Act = r.Act.respelled()
-	if r.At != "" {
-		at, ok := parseAt(r.At)
-		if !ok {
-			return "", fmt.Errorf("the field At of a rule must be request or response, not %q", phrase.Shorten(r.At, maxQuoted))
-		}
-		r.At = at
+	if _, err := actOf(string(r.Act)); err != nil {
+		return "", err
+	}
+	if r.At != "" && r.At != "request" && r.At != "response" {
+		return "", fmt.Errorf("the field At of a rule must be request or response, not %q", phrase.Shorten(r.At, maxQuoted))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

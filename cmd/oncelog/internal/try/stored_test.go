@@ -29,7 +29,7 @@ const (
 func openStored(t *testing.T) (verdict.Store, *verdict.Result) {
 	t.Helper()
 	store := verdict.Store{Dir: t.TempDir()}
-	if err := os.CopyFS(store.Dir, os.DirFS("testdata/616dea48")); err != nil {
+	if err := os.CopyFS(store.Dir, os.DirFS("testdata/27454560")); err != nil {
 		t.Fatal(err)
 	}
 	r, err := store.Load("")

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
@@ -66,10 +65,6 @@ func (f Failure) IsBeside(s *config.Settings) bool {
 
 // An Act is the name of a kind of failure, such as "kill-before".
 type Act string
-
-// UnmarshalText sets a to the act with the given name. The kind "lose-response" has the name of its
-// fault, which a saved try may spell in another way.
-func (a *Act) UnmarshalText(name []byte) error { return (*fault.Act)(a).UnmarshalText(name) }
 
 // The acts that other code refers to.
 const (

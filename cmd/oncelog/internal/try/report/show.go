@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
@@ -70,13 +69,6 @@ func WritePage(s verdict.Store, r *verdict.Result, n int, again *verdict.Run) (f
 	}
 	if lacksTransit(events) {
 		return "", &NoPageError{"another version of oncelog has saved its events, so run the try again"}
-	}
-	for i := range events {
-		if e := &events[i]; e.Kind == event.Fault { // a saved event may spell its act as a saved rule does
-			if err := (*fault.Act)(&e.State).UnmarshalText([]byte(e.State)); err != nil {
-				return "", err
-			}
-		}
 	}
 	events = slices.DeleteFunc(events, func(e event.Event) bool { return e.N > snap.State.Event || !ofProgram(&e) })
 	if len(events) == 0 {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
-	"github.com/oncelog/oncelog/internal/apiname"
 	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/textfile"
 )
@@ -198,13 +197,7 @@ func (s Store) Story(try string, run int) (lines []story.Line, err error) {
 
 // ReadStory returns the story in the directory of a run.
 func ReadStory(dir string) ([]story.Line, error) {
-	lines, err := ReadLines[story.Line](filepath.Join(dir, StoryFile))
-	for _, l := range lines {
-		for i, code := range l.Codes { // a saved story may have the names of package kerr
-			l.Codes[i] = apiname.InErrorText(code)
-		}
-	}
-	return lines, err
+	return ReadLines[story.Line](filepath.Join(dir, StoryFile))
 }
 
 // WriteLines creates the file name and writes each element of all as one line of JSON.
