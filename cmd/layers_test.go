@@ -27,7 +27,7 @@ var brokerParts = []string{
 
 // brokerInternals lists the packages of internal with which oncelog's broker extends the protocol. The conformance
 // suite must not use them, because it judges any broker.
-var brokerInternals = []string{"internal/fetching", "internal/commits"}
+var brokerInternals = []string{"internal/fetching", "internal/traffic"}
 
 // testImports lists the packages whose tests need one more directory than their layer allows.
 var testImports = map[string]string{
@@ -188,7 +188,7 @@ func TestImportsAgainstTheLayersAreRefused(t *testing.T) {
 		{"internal/phrase", "protocol"}, {"protocol/event", "log"}, {"log", "replication"}, {"replication/shard", "txn"},
 		{"txn", "broker/group"}, {"broker", "testkit/explain"}, {"broker/proxy", "testkit/await"}, {"broker/brokertest", "cmd/oncelog"},
 		{"testkit/console", "conformance"}, {"conformance/verify", "protocol"}, {"conformance", "internal/fetching"},
-		{"conformance", "internal/commits"}, {"examples/gotest", "testkit/await"}, {"broker", "examples/gotest"}, {"new", "internal/lazy"},
+		{"conformance", "internal/traffic"}, {"examples/gotest", "testkit/await"}, {"broker", "examples/gotest"}, {"new", "internal/lazy"},
 	} {
 		if keepsLayers(pair[0], pair[1]) {
 			t.Errorf("%s may import %s", pair[0], pair[1])

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/testkit/await"
 )
@@ -52,23 +52,23 @@ func (f *faults) seeRequest(c net.Conn, head []byte) {
 	}
 	api := kmsg.Key(request.Key)
 	var message kmsg.Request
-	if commits.MayBeProgress(api) {
+	if traffic.MayBeProgress(api) {
 		message = api.Request()
 		message.SetVersion(request.Version)
 		if protocol.Decode(message, body) != nil { // invalid, or longer than maxHead
 			return
 		}
 	}
-	commits.Of(&f.rules).Progress.See(api, message)
+	traffic.Of(&f.rules).Progress.See(api, message)
 	if commit, ok := message.(*kmsg.OffsetCommitRequest); ok {
-		_, confirm := commits.Of(&f.rules).Offsets.BeginCommit(request.ClientName(), commit)
+		_, confirm := traffic.Of(&f.rules).Offsets.BeginCommit(request.ClientName(), commit)
 		confirm() // without a rule, it most likely succeeds
 	}
 }
 
 // progress returns a number that grows when a client writes or commits progress.
 func (f *faults) progress() int64 {
-	return commits.Of(&f.rules).Progress.Steps()
+	return traffic.Of(&f.rules).Progress.Steps()
 }
 
 // noteKill gives a note if the last kill by the test itself has met no work of a client.
@@ -79,6 +79,6 @@ func (f *faults) noteKill() {
 	case !f.used.Load():
 		s.note("killing a broker has tested nothing: no client has ever connected to this cluster. Check that the service uses its addresses")
 	case f.progress() == f.atKill.Load():
-		s.note("killing a broker may have tested nothing: " + commits.NoProgress)
+		s.note("killing a broker may have tested nothing: " + traffic.NoProgress)
 	}
 }

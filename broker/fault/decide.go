@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -60,7 +60,7 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 		// The broker has acquired the records, so the fault would cost them a delivery that the rule does not ask for.
 		if !r.isSpent() {
 			r.missed.acquired = true
-			commits.Of(s).Contents.SeeEscape(r.ID)
+			traffic.Of(s).Contents.SeeEscape(r.ID)
 		}
 		return false
 	}
@@ -70,8 +70,8 @@ func (s *Set) isDueLocked(r *activeRule, e *Event, state *decision.State) bool {
 }
 
 // skipsIdle reports whether the rule ignores the arrival of e, which has these changes. A fetch can still match by its response.
-func (r *Rule) skipsIdle(e *Event, changes commits.Changes) bool {
-	selects := func(at commits.Partition) bool {
+func (r *Rule) skipsIdle(e *Event, changes traffic.Changes) bool {
+	selects := func(at traffic.Partition) bool {
 		return r.Match.selects(e, &Part{Topic: at.Topic, Partition: at.Index, ProducerID: -1, Sequence: -1})
 	}
 	return r.Idle == "no" && decision.CanBeIdle(e.Key) && changes.In(selects) == 0

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/traffic"
 )
 
 // Finish ends the rule id at the end of the test that added it. It removes the rule, cuts its delays short, and waits
@@ -51,16 +51,16 @@ func (s *Set) Judge(id string, finished error, isUnused bool) (notes []string, e
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	note, _ := commits.Of(s).Contents.Judge(id) // Finish has returned the error
+	note, _ := traffic.Of(s).Contents.Judge(id) // Finish has returned the error
 	switch {
 	case finished != nil && isUnused:
-		return nil, fmt.Errorf("%w. Also, %s", finished, commits.NoClient)
+		return nil, fmt.Errorf("%w. Also, %s", finished, traffic.NoClient)
 	case finished != nil:
 		return nil, finished
 	case r.brokeBroker && isUnused:
-		return nil, fmt.Errorf("the fault %q has tested nothing: %s", r.Rule, commits.NoClient)
-	case r.brokeBroker && commits.Of(s).Progress.Steps() == r.progressThen:
-		note = "may have tested nothing: " + commits.NoProgress
+		return nil, fmt.Errorf("the fault %q has tested nothing: %s", r.Rule, traffic.NoClient)
+	case r.brokeBroker && traffic.Of(s).Progress.Steps() == r.progressThen:
+		note = "may have tested nothing: " + traffic.NoProgress
 	case note == "":
 		return nil, nil
 	}
@@ -69,7 +69,7 @@ func (s *Set) Judge(id string, finished error, isUnused bool) (notes []string, e
 
 // checkContents returns an error if r has hit only idle requests.
 func (s *Set) checkContents(r *activeRule) error {
-	if _, err := commits.Of(s).Contents.Judge(r.ID); err != nil {
+	if _, err := traffic.Of(s).Contents.Judge(r.ID); err != nil {
 		return fmt.Errorf("the fault %q %w", r.Rule, err)
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -144,7 +144,7 @@ func (m *misses) reason(r *Rule) string {
 	case key != nil:
 		return fmt.Sprintf("%ss have no %s, so the rule can never match. Remove %s=, or use client= instead", requests, key.noun, key.name)
 	case m.acquired:
-		return "A ShareFetch " + commits.Escaped
+		return "A ShareFetch " + traffic.Escaped
 	case m.idle:
 		return fmt.Sprintf("The %ss were idle: they delivered no selected record, and committed no new offset. "+
 			"Check that the test writes its input after the rule, or starts the consumer after it. "+

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -25,8 +25,8 @@ const (
 
 // A Set holds the active rules. It is safe for concurrent use, and the zero value is empty.
 type Set struct {
-	//lint:ignore U1000 commits.Of calls its promoted method
-	commitsHolder
+	//lint:ignore U1000 traffic.Of calls its promoted method
+	trafficHolder
 
 	mu        sync.Mutex // guards the fields below
 	rules     []*activeRule
@@ -40,8 +40,8 @@ type Set struct {
 	events    *event.Ring
 }
 
-// A commitsHolder holds the commits that the rules have affected, for the proxy and the waits; see commits.Of.
-type commitsHolder = commits.Holder
+// A trafficHolder holds what the proxy has seen of its clients, for the rules and the waits; see traffic.Of.
+type trafficHolder = traffic.Holder
 
 // An activeRule is a rule of a Set with its counters. Set.mu guards it.
 type activeRule struct {
@@ -159,7 +159,7 @@ func (s *Set) hitLocked(r *activeRule, e Event) *Hit {
 	s.serial++
 	r.undone++
 	if r.Rule.Act.breaksBroker() && !r.brokeBroker {
-		r.brokeBroker, r.progressThen = true, commits.Of(s).Progress.Steps()
+		r.brokeBroker, r.progressThen = true, traffic.Of(s).Progress.Steps()
 	}
 	return &Hit{
 		N: s.serial, At: time.Now(), RuleID: r.ID, Rule: r.Rule, Line: r.Line, Added: r.added, Act: r.Rule.Act, API: e.API(),
@@ -211,9 +211,9 @@ func (s *Set) Remove(id string) error {
 // removeLocked removes the rule at an index of s.rules, which ends its lasting faults.
 func (s *Set) removeLocked(at int) {
 	close(s.rules[at].gone)
-	commits.Of(s).Retire(s.rules[at].ID)
+	traffic.Of(s).Retire(s.rules[at].ID)
 	if len(s.removed) == MaxRules {
-		commits.Of(s).Contents.Forget(s.removed[0].ID)
+		traffic.Of(s).Contents.Forget(s.removed[0].ID)
 		s.removed = slices.Delete(s.removed, 0, 1)
 	}
 	s.removed = append(s.removed, s.rules[at])
@@ -257,10 +257,10 @@ func (s *Set) Clear() {
 // End removes all rules, cuts their delays short, and waits until their lasting faults are over, so that, for example,
 // a killed broker runs again. It then forgets all hits, because they belong to the data before a reset.
 func (s *Set) End(ctx context.Context) error {
-	commits.Of(s).Clients.DropClosed() // a reset follows, and must not race with the requests that are released
-	commits.Of(s).EndedEarly.Store(false)
+	traffic.Of(s).Clients.DropClosed() // a reset follows, and must not race with the requests that are released
+	traffic.Of(s).EndedEarly.Store(false)
 	s.Clear()
-	defer commits.Of(s).Clear()
+	defer traffic.Of(s).Clear()
 	s.mu.Lock()
 	for _, r := range s.removed {
 		r.endLocked()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -22,13 +22,13 @@ func (p *Proxy) findChanges(e *exchange, request kmsg.Request) {
 		for i, t := range request.Topics {
 			request.Topics[i].Topic = cmp.Or(t.Topic, p.topicName(t.TopicID))
 		}
-		e.decision.Changes, e.confirm = commits.Of(p.faults).Offsets.BeginCommit(e.event.ClientID, request)
+		e.decision.Changes, e.confirm = traffic.Of(p.faults).Offsets.BeginCommit(e.event.ClientID, request)
 	case *kmsg.ShareFetchRequest:
-		e.decision.Changes = commits.Changes{}
+		e.decision.Changes = traffic.Changes{}
 		for _, t := range request.Topics {
 			for _, one := range t.Partitions {
 				if len(one.AcknowledgementBatches) > 0 {
-					e.decision.Changes[commits.Partition{Topic: p.topicName(t.TopicID), Index: one.Partition}] = commits.Work
+					e.decision.Changes[traffic.Partition{Topic: p.topicName(t.TopicID), Index: one.Partition}] = traffic.Work
 				}
 			}
 		}
@@ -48,8 +48,8 @@ func (s *session) seePositions(e *exchange, message any) {
 		return
 	}
 	see := func(at place, offset int64) {
-		partition := commits.Partition{Topic: p.partAt(at).Topic, Index: at.partition}
-		commits.Of(p.faults).Offsets.SeePosition(commits.Fetcher{Client: e.request.ClientName(), Conn: s.id, Partition: partition}, offset)
+		partition := traffic.Partition{Topic: p.partAt(at).Topic, Index: at.partition}
+		traffic.Of(p.faults).Offsets.SeePosition(traffic.Fetcher{Client: e.request.ClientName(), Conn: s.id, Partition: partition}, offset)
 	}
 	switch message := message.(type) {
 	case *kmsg.FetchRequest:
@@ -75,8 +75,8 @@ func deletesOffsets(r protocol.Request) bool {
 }
 
 // changesFor returns what the request of e changes in the partitions that match selects, or 0.
-func (e *exchange) changesFor(match *fault.Match) commits.Content {
-	return e.decision.Changes.In(func(at commits.Partition) bool {
+func (e *exchange) changesFor(match *fault.Match) traffic.Content {
+	return e.decision.Changes.In(func(at traffic.Partition) bool {
 		event := withParts(e.event, fault.Part{Topic: at.Topic, Partition: at.Index, ProducerID: -1, Sequence: -1})
 		event.Acknowledges = e.event.Acknowledges
 		return match.Matches(event)
@@ -84,25 +84,25 @@ func (e *exchange) changesFor(match *fault.Match) commits.Content {
 }
 
 // contentOf returns what hit has met at this stage of e. For a fetch whose response shows that later, it returns 0.
-func (e *exchange) contentOf(hit *fault.Hit) commits.Content {
+func (e *exchange) contentOf(hit *fault.Hit) traffic.Content {
 	rule, key := &hit.Rule, kmsg.Key(e.request.Key)
 	switch {
 	case rule.Idle == "any":
-		return commits.Work
+		return traffic.Work
 	case key == kmsg.OffsetCommit:
-		content := cmp.Or(e.changesFor(&rule.Match), commits.SameOffsets)
-		if content == commits.FirstCommit && rule.Idle != "no" { // only that key promises a new offset
-			return commits.Work
+		content := cmp.Or(e.changesFor(&rule.Match), traffic.SameOffsets)
+		if content == traffic.FirstCommit && rule.Idle != "no" { // only that key promises a new offset
+			return traffic.Work
 		}
 		return content
 	case e.decision.Stage == decision.Delivery, !needsRecords(hit):
-		return commits.Work
+		return traffic.Work
 	case rule.At == "response", rule.Act == fault.Duplicate, rule.Act == fault.LoseAnswer && rule.Then != "hang":
 		return 0
 	case key == kmsg.ShareFetch && rule.Act != fault.LoseAnswer:
-		return commits.UnseenAcquired
+		return traffic.UnseenAcquired
 	}
-	return commits.UnseenFetch
+	return traffic.UnseenFetch
 }
 
 // needsRecords reports whether hit is pointless unless its request is a fetch that has records. A client gets an error either way.
@@ -117,15 +117,15 @@ func (p *Proxy) seeRecords(hit *fault.Hit, delivered []fault.Part) {
 	p.seeContent(hit, contentIn(hit, delivered))
 }
 
-func contentIn(hit *fault.Hit, delivered []fault.Part) commits.Content {
+func contentIn(hit *fault.Hit, delivered []fault.Part) traffic.Content {
 	if slices.ContainsFunc(delivered, func(part fault.Part) bool { return selects(hit, part) }) {
-		return commits.Work
+		return traffic.Work
 	}
-	return commits.NoRecords
+	return traffic.NoRecords
 }
 
-func (p *Proxy) seeContent(hit *fault.Hit, content commits.Content) {
-	commits.Of(p.faults).Contents.See(hit.RuleID, content)
+func (p *Proxy) seeContent(hit *fault.Hit, content traffic.Content) {
+	traffic.Of(p.faults).Contents.See(hit.RuleID, content)
 }
 
 // prepareHold returns the frame to forward for the request that e.hit has hit. A Fetch that a rule holds for a fixed time does not wait
@@ -133,7 +133,7 @@ func (p *Proxy) seeContent(hit *fault.Hit, content commits.Content) {
 func (e *exchange) prepareHold(request kmsg.Request, frame []byte) []byte {
 	fetch, isFetch := request.(*kmsg.FetchRequest)
 	isTimedHold := e.hit.Act == fault.Hold && e.hit.Rule.For > 0
-	if !isFetch || !isTimedHold || e.contentOf(e.hit) != commits.UnseenFetch {
+	if !isFetch || !isTimedHold || e.contentOf(e.hit) != traffic.UnseenFetch {
 		return frame
 	}
 	const size = 4 // of max_wait_ms, and of the replica id that precedes it before version 15
@@ -155,6 +155,6 @@ func (p *Proxy) seeHeld(e *exchange, response kmsg.Response, delivered []fault.P
 	select {
 	case <-e.held.Finished():
 	default:
-		commits.Of(p.faults).Contents.Reveal(e.held.RuleID, contentIn(e.held, delivered))
+		traffic.Of(p.faults).Contents.Reveal(e.held.RuleID, contentIn(e.held, delivered))
 	}
 }

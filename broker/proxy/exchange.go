@@ -5,7 +5,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -44,7 +44,7 @@ type arrival struct {
 	// These are set only if the request was inspected.
 	event   *fault.Event
 	bodyAt  int              // where the body begins in its frame
-	commit  *commits.Attempt // nil unless the request is a commit that is tracked
+	commit  *traffic.Attempt // nil unless the request is a commit that is tracked
 	confirm func()           // of Offsets.BeginCommit; nil unless the request is an OffsetCommit
 	written func()           // of Proxy.beginWrite
 
@@ -101,7 +101,7 @@ func (e *exchange) takeHit() *fault.Hit {
 func (s *session) abandon(e *exchange) {
 	e.settle()
 	e.replicated.reportAnswer(false)
-	e.commit.End(commits.Failed)
+	e.commit.End(traffic.Failed)
 	e.endWrite()
 	e.missRejections(disconnected)
 	for _, hit := range []*fault.Hit{e.hit, e.delivery.hit} {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/notes"
+	"github.com/oncelog/oncelog/internal/traffic"
 )
 
 // Handler returns the control API, with which programs add rules, wait for their hits and watch the traffic:
@@ -168,7 +168,7 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), endTime)
 	defer cancel()
 	id := r.PathValue("id")
-	endedEarly := &commits.Of(h.faults).EndedEarly
+	endedEarly := &traffic.Of(h.faults).EndedEarly
 	endedEarly.Store(early) // first, so that a stall outlasts the rule
 	err := h.faults.Finish(ctx, id)
 	endedEarly.Store(early && err == nil)

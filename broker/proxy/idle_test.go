@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -211,7 +211,7 @@ func TestAShareFetchIsIdleWithoutRecordsAndAcknowledgements(t *testing.T) {
 }
 
 func TestWaitsAndExplanationsUseUpNoRule(t *testing.T) {
-	for _, client := range []string{commits.WaitClientID, "oncelog-console", "oncelog"} {
+	for _, client := range []string{traffic.WaitClientID, "oncelog-console", "oncelog"} {
 		for _, keys := range []string{"", "api=Fetch topic=orders", "api=Fetch idle=no", "client=oncelog*", "client=" + client} {
 			inShop(t, client+" "+keys, func(s *shop, _ *rawConn) {
 				s.write(orders)

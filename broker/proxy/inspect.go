@@ -10,7 +10,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -43,7 +43,7 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	s.p.findChanges(e, message)
 	s.seePositions(e, message)
 	e.hit = s.decide(e, decision.Arrival, e.event)
-	commits.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
+	traffic.Of(s.p.faults).Progress.See(kmsg.Key(e.request.Key), message)
 	e.commit = s.p.beginCommit(e, message)
 	e.written = s.p.beginWrite(e)
 	e.replicated = s.p.replicatedWriteOf(e.event, message)

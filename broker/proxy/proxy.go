@@ -19,11 +19,11 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/memory"
 	"github.com/oncelog/oncelog/internal/pagelookup"
 	"github.com/oncelog/oncelog/internal/sleep"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
@@ -295,7 +295,7 @@ func (p *Proxy) runSession(s *session) {
 	if p.trackConn(up) != nil {
 		return
 	}
-	defer commits.Of(p.faults).Clients.Add(c, up)()
+	defer traffic.Of(p.faults).Clients.Add(c, up)()
 	err := s.run()
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && p.ctx.Err() == nil {
 		p.logger.Info("connection closed", "peer", c.RemoteAddr().String(), "broker", up.RemoteAddr().String(), "error", err)

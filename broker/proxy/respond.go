@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/internal/wire"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -23,7 +23,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 		if _, err := s.client.Write(e.local); err != nil {
 			return err
 		}
-		e.commit.End(commits.Failed)
+		e.commit.End(traffic.Failed)
 		s.notifyWatchers(e, e.local, nil)
 		if e.hit != nil {
 			e.hit.Delivered = event.Replaced

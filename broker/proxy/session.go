@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -112,13 +112,13 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		e := &exchange{request: request}
 		s.keepFetch(e, head, size)
 		if deletesOffsets(request) {
-			commits.Of(s.p.faults).Offsets.Forget()
+			traffic.Of(s.p.faults).Offsets.Forget()
 		}
 		answered, known := expectsResponse(request, body)
 		if s.p.inspects(request) || !known {
 			err = s.inspect(ctx, e, size)
 		} else {
-			commits.Of(s.p.faults).Progress.See(kmsg.Key(request.Key), nil)
+			traffic.Of(s.p.faults).Progress.See(kmsg.Key(request.Key), nil)
 			if answered {
 				err = s.enqueue(ctx, e)
 			}
@@ -140,7 +140,7 @@ func (s *session) forwardRequests(ctx context.Context) error {
 
 // identify stops counting the session as that of a client, if r shows that it only waits or looks for the page.
 func (s *session) identify(r protocol.Request) {
-	if !s.own && r.Key == keyApiVersions && (findsPage(r) || r.ClientName() == commits.WaitClientID) {
+	if !s.own && r.Key == keyApiVersions && (findsPage(r) || r.ClientName() == traffic.WaitClientID) {
 		s.own = true
 		s.p.clients.Add(-1)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/internal/wire"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -40,7 +40,7 @@ func pass(d time.Duration) {
 // finish ends a rule with its test, and returns the note and the verdict.
 func (s *stand) finish(id string) (string, error) {
 	err := s.faults.Finish(s.Context(), id)
-	note, _ := commits.Of(s.faults).Contents.Judge(id) // Finish has returned the error
+	note, _ := traffic.Of(s.faults).Contents.Judge(id) // Finish has returned the error
 	return note, err
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/settings"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -212,13 +212,13 @@ func (p *Proxy) watchStall(s *stall) {
 	defer ticker.Stop()
 	for s.role == leader || p.config.Stalls.Brokers.State(s.victim.node) != "" {
 		finished := s.hit.Finished()
-		if commits.Of(p.faults).EndedEarly.Load() { // the broker returns, but the test goes on
+		if traffic.Of(p.faults).EndedEarly.Load() { // the broker returns, but the test goes on
 			finished = nil
 		}
 		select {
 		case <-ticker.C:
 		case <-finished:
-			if !commits.Of(p.faults).EndedEarly.Load() {
+			if !traffic.Of(p.faults).EndedEarly.Load() {
 				return
 			}
 		case <-s.ctx.Done():

@@ -13,9 +13,9 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/decision"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/hangup"
 	"github.com/oncelog/oncelog/internal/leaders"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/shard"
 )
@@ -165,8 +165,8 @@ func (p *Proxy) trackStalled(e *exchange, s *stall) (executed func()) {
 	w, end, written := e.replicated, p.stallRequest(e.event, s.hit), func() {}
 	if e.request.Key == keyProduce {
 		write := writeOf(e.event)
-		write.Rule, write.Due = commits.Rule{ID: s.hit.RuleID, Act: string(s.hit.Act)}, s.victim.due
-		written = commits.Of(p.faults).HoldWrite(write)
+		write.Rule, write.Due = traffic.Rule{ID: s.hit.RuleID, Act: string(s.hit.Act)}, s.victim.due
+		written = traffic.Of(p.faults).HoldWrite(write)
 	}
 	return sync.OnceFunc(func() {
 		written()

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -40,7 +40,7 @@ func inStallingShop(t *testing.T, name string, test func(*shop, *rawConn, *kmsg.
 func (s *shop) wantStalled(when string, want int) {
 	s.Helper()
 	stalled := 0
-	for _, one := range commits.Of(s.faults).Stalls() {
+	for _, one := range traffic.Of(s.faults).Stalls() {
 		if one.Ended.IsZero() && one.Rule.Act == "kill" && one.Topics[0] == orders.topic {
 			stalled++
 		}

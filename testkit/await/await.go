@@ -26,7 +26,7 @@
 //
 //	inputTime, lateInputTime     for input that a producer has not sent yet
 //	fetchTimeout, pollTimeout    for members that do not fetch
-//	commits.RetryTime            for a client whose commit has failed
+//	traffic.RetryTime            for a client whose commit has failed
 //	openTime                     for a transaction at which a read stops
 package await
 
@@ -43,8 +43,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/sleep"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
@@ -72,7 +72,7 @@ type Cluster struct {
 
 // ClientID is the client ID that Cluster.Client should have. A wait fetches, too, and with the client ID of a member it
 // could be mistaken for that member. A fault proxy reports the commits that its rules have hit only to this client ID.
-const ClientID = commits.WaitClientID
+const ClientID = traffic.WaitClientID
 
 // DefaultTimeout is the timeout of a wait whose context has no deadline.
 const DefaultTimeout = 30 * time.Second

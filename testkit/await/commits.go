@@ -11,19 +11,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
 
 // A confirmation is a wait for the clients of a group or a transactional ID to learn that their commits have succeeded.
 type confirmation struct {
 	*Cluster
-	subject commits.Subject
+	subject traffic.Subject
 	topics  []string // of a group
 
-	retry time.Duration // commits.RetryTime, or less if the timeout is short; it begins again when a producer aborts or restarts
+	retry time.Duration // traffic.RetryTime, or less if the timeout is short; it begins again when a producer aborts or restarts
 	last  int64         // the number of the newest request at the first poll, or -1; later commits do not count, but retries do
-	open  []commits.Unconfirmed
+	open  []traffic.Unconfirmed
 }
 
 // awaitCommits waits until the commits that the broker has stored have had a successful response,
@@ -31,8 +31,8 @@ type confirmation struct {
 //
 // It covers only the commits that had begun at its first poll, so a client that commits all the
 // time cannot prolong it.
-func (c *Cluster) awaitCommits(ctx context.Context, subject commits.Subject, topics []string) (*confirmation, error) {
-	w := &confirmation{Cluster: c, subject: subject, topics: topics, retry: min(commits.RetryTime, timeLeft(ctx)/2), last: -1}
+func (c *Cluster) awaitCommits(ctx context.Context, subject traffic.Subject, topics []string) (*confirmation, error) {
+	w := &confirmation{Cluster: c, subject: subject, topics: topics, retry: min(traffic.RetryTime, timeLeft(ctx)/2), last: -1}
 	return w, c.until(ctx, w.done, w.missing)
 }
 
@@ -71,10 +71,10 @@ func (w *confirmation) done(ctx context.Context) (bool, error) {
 	if w.last < 0 {
 		w.last = report.Last
 	}
-	w.open = slices.DeleteFunc(report.Commits, func(u commits.Unconfirmed) bool {
+	w.open = slices.DeleteFunc(report.Commits, func(u traffic.Unconfirmed) bool {
 		return u.First > w.last || u.Topic != "" && !slices.Contains(w.topics, u.Topic)
 	})
-	if ofMember := func(u commits.Unconfirmed) bool { return u.Member }; slices.ContainsFunc(w.open, ofMember) {
+	if ofMember := func(u traffic.Unconfirmed) bool { return u.Member }; slices.ContainsFunc(w.open, ofMember) {
 		group, err := progress.Describe(ctx, w.Client, w.subject.Group)
 		if err != nil {
 			return false, err
@@ -83,19 +83,19 @@ func (w *confirmation) done(ctx context.Context) (bool, error) {
 			w.open = slices.DeleteFunc(w.open, ofMember)
 		}
 	}
-	return !slices.ContainsFunc(w.open, func(u commits.Unconfirmed) bool {
+	return !slices.ContainsFunc(w.open, func(u traffic.Unconfirmed) bool {
 		if u.AnyGroup {
 			return false
 		}
-		return u.State == commits.Waiting || u.State == commits.Failed && u.Idle < w.retry ||
-			u.State == commits.Held && u.Due < timeLeft(ctx)
+		return u.State == traffic.Waiting || u.State == traffic.Failed && u.Idle < w.retry ||
+			u.State == traffic.Held && u.Due < timeLeft(ctx)
 	}), nil
 }
 
 // report returns the unconfirmed commits, from w.Faults or else from a fault proxy between the client and the brokers.
-func (w *confirmation) report(ctx context.Context) (commits.Report, error) {
+func (w *confirmation) report(ctx context.Context) (traffic.Report, error) {
 	if w.Faults != nil {
-		return commits.Of(w.Faults).Report(w.subject), nil
+		return traffic.Of(w.Faults).Report(w.subject), nil
 	}
 	request := kmsg.NewPtrFindCoordinatorRequest()
 	request.CoordinatorKeys = []string{w.subject.Group}
@@ -104,19 +104,19 @@ func (w *confirmation) report(ctx context.Context) (commits.Report, error) {
 	}
 	response, err := request.RequestWith(ctx, w.Client)
 	if err != nil {
-		return commits.Report{}, err
+		return traffic.Report{}, err
 	}
 	if len(response.Coordinators) != 1 {
-		return commits.Report{}, fmt.Errorf("the broker has named %d coordinators instead of 1", len(response.Coordinators))
+		return traffic.Report{}, fmt.Errorf("the broker has named %d coordinators instead of 1", len(response.Coordinators))
 	}
 	if err := kerr.ErrorForCode(response.Coordinators[0].ErrorCode); err != nil {
-		return commits.Report{}, err
+		return traffic.Report{}, err
 	}
-	return commits.Read(&response.Coordinators[0].UnknownTags)
+	return traffic.Read(&response.Coordinators[0].UnknownTags)
 }
 
 // text describes a commit that is unconfirmed at the end of the wait.
-func (w *confirmation) text(u commits.Unconfirmed) string {
+func (w *confirmation) text(u traffic.Unconfirmed) string {
 	request := fmt.Sprintf("its %s request", u.API)
 	if u.Rule.ID != "" {
 		request += fmt.Sprintf(", which rule %s (%s) has hit", u.Rule.ID, u.Rule.Act)
@@ -131,13 +131,13 @@ func (w *confirmation) text(u commits.Unconfirmed) string {
 			"and has not waited for it. If it belongs to your service, wait for the transaction too", u.Client, request, w.subject.Group)
 	}
 	switch u.State {
-	case commits.Held:
+	case traffic.Held:
 		return fmt.Sprintf("rule %s (%s) still holds a Produce request of client %s. If that stores duplicates, the test does not see them",
 			u.Rule.ID, u.Rule.Act, u.Client)
-	case commits.Waiting:
+	case traffic.Waiting:
 		return fmt.Sprintf("client %s is still waiting for the response to %s. The test does not see how it reacts: "+
 			"give the client a shorter timeout than the wait", u.Client, request)
-	case commits.Late:
+	case traffic.Late:
 		return fmt.Sprintf("client %s may have given up before it got the late response to %s. %s%s", u.Client, request, unchecked, advice)
 	}
 	return fmt.Sprintf("client %s has seen a failure of %s, and has not repeated it with success. %s%s", u.Client, request, unchecked, advice)

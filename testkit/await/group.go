@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/testkit/internal/account"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
@@ -108,7 +108,7 @@ func (r *reading) awaitResults(ctx context.Context) (w *confirmation, rewound bo
 	if next != nil {
 		topics = slices.Concat(topics, next.Topics)
 	}
-	w, err = r.cluster.awaitCommits(ctx, commits.Subject{Group: r.Group}, topics)
+	w, err = r.cluster.awaitCommits(ctx, traffic.Subject{Group: r.Group}, topics)
 	if err != nil || w.last <= 0 { // no commit was ever tracked
 		return w, false, err
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/sleep"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/account"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
@@ -190,9 +190,9 @@ func (s *survey) noteUnconfirmed() {
 		return
 	}
 	for _, g := range s.Groups {
-		w := &confirmation{Cluster: s.Cluster, subject: commits.Subject{Group: g.Name}}
-		w.open = slices.DeleteFunc(commits.Of(s.Faults).Report(w.subject).Commits, func(u commits.Unconfirmed) bool {
-			return u.AnyGroup || u.State == commits.Waiting || u.Member && !g.Connected || u.Topic != "" && !slices.Contains(g.Topics, u.Topic)
+		w := &confirmation{Cluster: s.Cluster, subject: traffic.Subject{Group: g.Name}}
+		w.open = slices.DeleteFunc(traffic.Of(s.Faults).Report(w.subject).Commits, func(u traffic.Unconfirmed) bool {
+			return u.AnyGroup || u.State == traffic.Waiting || u.Member && !g.Connected || u.Topic != "" && !slices.Contains(g.Topics, u.Topic)
 		})
 		w.note()
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/leaders"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/history"
 	"github.com/oncelog/oncelog/testkit/internal/idle"
@@ -72,7 +72,7 @@ func (s *survey) historyOfReaders(needsBatches map[progress.Place]bool) *history
 func (s *survey) readPast(ctx context.Context) {
 	s.steps = s.Tests.Journal.read()
 	if s.Faults != nil {
-		s.Stalls = commits.Of(s.Faults).Stalls()
+		s.Stalls = traffic.Of(s.Faults).Stalls()
 	}
 	if s.Tests.CatchUp != nil {
 		s.Tests.CatchUp(ctx)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 )
 
 // NoteUnread calls Note if a topic has got committed records since Records last read it to its end, or since Group last
@@ -110,15 +110,15 @@ func (r *records) heldWrite(ctx context.Context) (string, error) {
 }
 
 // heldWrites returns the topic's held requests, from r.Faults or else from a fault proxy between the client and the brokers.
-func (r *records) heldWrites(ctx context.Context) (commits.Report, error) {
+func (r *records) heldWrites(ctx context.Context) (traffic.Report, error) {
 	if r.Faults != nil {
-		return commits.Of(r.Faults).HeldWrites(r.topic), nil
+		return traffic.Of(r.Faults).HeldWrites(r.topic), nil
 	}
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &r.topic}}
 	response, err := request.RequestWith(ctx, r.Client)
 	if err != nil || len(response.Topics) != 1 {
-		return commits.Report{}, err
+		return traffic.Report{}, err
 	}
-	return commits.Read(&response.Topics[0].UnknownTags)
+	return traffic.Read(&response.Topics[0].UnknownTags)
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 
@@ -38,7 +38,7 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 	defer cancel()
 	r := c.newRecords(topic, max(count, 0))
 	c.noteLateWrite(ctx)
-	hasRule := len(c.rules()) > 0 || c.Faults != nil && commits.Of(c.Faults).EndedEarly.Load()
+	hasRule := len(c.rules()) > 0 || c.Faults != nil && traffic.Of(c.Faults).EndedEarly.Load()
 	err := r.wait(ctx, hasRule && c.Tests.hasHistory())
 	slices.SortStableFunc(r.found, func(a, b *kgo.Record) int { return cmp.Compare(a.Partition, b.Partition) })
 	if err != nil {

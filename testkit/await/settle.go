@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/sleep"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/testkit/internal/idle"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
@@ -38,7 +38,7 @@ func (c *Cluster) settle(ctx context.Context) error {
 
 // stallsBy reports whether a client waits for a request because of the rule with this ID.
 func (s *survey) stallsBy(rule string) bool {
-	return slices.ContainsFunc(s.Stalls, func(stall commits.Stalled) bool { return stall.Ended.IsZero() && stall.Rule.ID == rule })
+	return slices.ContainsFunc(s.Stalls, func(stall traffic.Stalled) bool { return stall.Ended.IsZero() && stall.Rule.ID == rule })
 }
 
 // ruleInEffect returns a rule that may keep the service from becoming idle, as its test intends. That does not include a broken broker

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/shard"
@@ -36,7 +36,7 @@ func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, e
 	if err := c.until(ctx, e.done, e.missing); err != nil {
 		return false, c.withDownBrokers(ctx, err)
 	}
-	w, err := c.awaitCommits(ctx, commits.Subject{TransactionalID: id}, nil)
+	w, err := c.awaitCommits(ctx, traffic.Subject{TransactionalID: id}, nil)
 	if err != nil {
 		return false, c.withDownBrokers(ctx, err)
 	}

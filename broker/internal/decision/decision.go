@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -31,7 +31,7 @@ type State struct {
 	Counted []string // the IDs of the rules that have counted the request
 	Due     []string // of those, the errors for single partitions that wait behind another one
 
-	Changes commits.Changes // of a request that can be idle; the proxy sets it before the Arrival
+	Changes traffic.Changes // of a request that can be idle; the proxy sets it before the Arrival
 
 	FailsPartitions bool // the newest hit is an error for only the partitions that its rule selects
 	NeedsPartitions bool // an error is due for the partitions of a fetch that names none, so no rule has counted the request
@@ -69,7 +69,7 @@ func IsLookup(key int16) bool {
 // named is the rule's value of client=.
 func Spares(named, client string) bool {
 	const console = "oncelog-console" // console.ClientID
-	return (client == commits.WaitClientID || client == console) && named != client
+	return (client == traffic.WaitClientID || client == console) && named != client
 }
 
 var (

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/commits"
 	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/testkit/internal/diagnosis"
 )
 
@@ -98,7 +98,7 @@ func (g Gap) cause() string {
 }
 
 func stalled(f *Facts) *Obstacle {
-	i := slices.IndexFunc(f.Stalls, func(s commits.Stalled) bool {
+	i := slices.IndexFunc(f.Stalls, func(s traffic.Stalled) bool {
 		return s.Ended.IsZero() && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics)
 	})
 	if i < 0 {
@@ -123,7 +123,7 @@ func retrying(f *Facts) *Obstacle {
 		}
 	}
 	o.Text += fmt.Sprintf(" %s ago, and a client may still repeat its request", f.since(o.Until))
-	if o.Until = o.Until.Add(commits.RetryTime); !f.Now.Before(o.Until) {
+	if o.Until = o.Until.Add(traffic.RetryTime); !f.Now.Before(o.Until) {
 		return nil
 	}
 	return o

@@ -17,7 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/commits"
+	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/progress"
 )
@@ -84,7 +84,7 @@ type Facts struct {
 	Inputs       []Input
 	Groups       []Group  // those that take part
 	Transactions []string // the IDs of those that are open, or lack markers
-	Stalls       []commits.Stalled
+	Stalls       []traffic.Stalled
 	Past         *Past
 }
 

@@ -1,12 +1,4 @@
-// Package commits tracks whether clients have had a successful response to their commits, while fault rules are active.
-// A commit is an OffsetCommit, an EndTxn, or the acknowledgements of a share group. The broker's state does not show this:
-// a client that has missed the response may do its work again.
-//
-// The fault proxy feeds a Tracker (tracker.go), and waits read its Report (report.go). The Report also lists the Produce
-// requests that a rule holds back while their retries pass (writes.go). Stalls has the requests of any kind for which a
-// client waits because of a rule (stalls.go). Progress shows whether an outage has met any work (progress.go), and
-// Offsets whether a commit is idle (offsets.go).
-package commits
+package traffic
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package commits
+package traffic
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ const (
 	lateTime = 250 * time.Millisecond
 )
 
-// A Tracker follows commit requests. It is safe for concurrent use, and the zero value is empty.
+// A Tracker follows the requests that pass a proxy. It is safe for concurrent use, and the zero value is empty.
 type Tracker struct {
 	Progress Progress
 	Offsets  Offsets
