@@ -17,8 +17,21 @@ import (
 // says, or has hit only idle requests, because the test then has not checked what it was written for.
 // The rule may have been removed before, as a reset does; the error wraps ErrNoRule if the set does
 // not remember it. Finish can be repeated.
-func (s *Set) Finish(ctx context.Context, id string) error {
-	r, wasActive := s.end(id)
+func (s *Set) Finish(ctx context.Context, id string) error { return s.finish(ctx, id, false) }
+
+// FinishEarly is like Finish, for a test that goes on. Writes then still wait for a broker that the rule has broken.
+// The test must call Finish or Judge for the rule at its end.
+func (s *Set) FinishEarly(ctx context.Context, id string) error { return s.finish(ctx, id, true) }
+
+// HasEndedEarly reports whether a test goes on that has called FinishEarly. The effects of its rule can still follow.
+func (s *Set) HasEndedEarly() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.removed, func(r *activeRule) bool { return r.endedEarly })
+}
+
+func (s *Set) finish(ctx context.Context, id string, early bool) error {
+	r, wasActive := s.end(id, early)
 	if r == nil {
 		return fmt.Errorf("rule %q: %w", phrase.Shorten(id, maxQuoted), ErrNoRule)
 	}
@@ -42,7 +55,7 @@ func (s *Set) Finish(ctx context.Context, id string) error {
 // whether it is certain that no client has ever connected. The error fails the test, also if the
 // rule does not pass Rule.CheckForTest. The notes say why the fault may have tested nothing.
 func (s *Set) Judge(id string, finished error, isUnused bool) (notes []string, err error) {
-	r, _ := s.end(id)
+	r, _ := s.end(id, false)
 	if r == nil {
 		return nil, finished
 	}
@@ -76,7 +89,8 @@ func (s *Set) checkContents(r *activeRule) error {
 }
 
 // end removes the rule id if it is active, and signals its hits that it is finished. It returns nil if the rule is unknown.
-func (s *Set) end(id string) (r *activeRule, wasActive bool) {
+// early is true if its test goes on.
+func (s *Set) end(id string, early bool) (r *activeRule, wasActive bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at := s.findLocked(id); at >= 0 {
@@ -87,16 +101,23 @@ func (s *Set) end(id string) (r *activeRule, wasActive bool) {
 	if at < 0 {
 		return nil, false
 	}
-	s.removed[at].endLocked()
+	s.removed[at].endLocked(early)
 	return s.removed[at], wasActive
 }
 
-// endLocked signals the hits of r that it is finished.
-func (r *activeRule) endLocked() {
+// endLocked signals the hits of r that it is finished and, unless early is true, that its test is too.
+func (r *activeRule) endLocked(early bool) {
 	select {
-	case <-r.ended:
+	case <-r.testEnded:
+		return
 	default:
+	}
+	if !r.endedEarly {
 		close(r.ended)
+	}
+	r.endedEarly = early
+	if !early {
+		close(r.testEnded)
 	}
 }
 
@@ -127,9 +148,12 @@ func (r *activeRule) whyNever(wasActive bool) (reason string) {
 	return reason
 }
 
-// Finished returns a channel that is closed when Set.Finish or Set.End ends the rule of h. A fault that waits for a time stops
-// waiting then, so that it does not reach the next test.
+// Finished returns a channel that is closed when Set.Finish, Set.FinishEarly or Set.End ends the rule of h. A fault that waits
+// for a time stops waiting then, so that it does not reach the next test.
 func (h *Hit) Finished() <-chan struct{} { return h.rule.ended }
+
+// TestEnded is like Finished, but its channel stays open after Set.FinishEarly.
+func (h *Hit) TestEnded() <-chan struct{} { return h.rule.testEnded }
 
 // Miss records that h has acted, but without the effect that its rule describes, such as a request that no other has
 // overtaken. It is like Done, except that Set.Finish does not count it as a fault that has happened.

@@ -53,9 +53,12 @@ type activeRule struct {
 	failed int64             // hits whose fault did not happen
 	reason string            // why the last of those did not
 	gone   chan struct{}     // closed when the rule is removed
-	ended  chan struct{}     // closed by Finish and End
+	ended  chan struct{}     // closed by Finish, FinishEarly and End
 	behind int               // requests that it has held back, and that the broker has not executed yet
 	last   []chan struct{}   // one for each lasting hit, the oldest first; closed to end it
+
+	endedEarly bool          // ended is closed, but testEnded is not
+	testEnded  chan struct{} // closed by Finish and End
 
 	leaderless map[string]bool // by client id; see noteLeaderless
 
@@ -143,8 +146,10 @@ func (s *Set) Add(r Rule) (string, error) {
 	s.nextID++
 	id := strconv.Itoa(s.nextID)
 	standing := Standing{ID: id, Rule: r, Line: r.String(), Does: r.Sentence()}
-	one := &activeRule{Standing: standing, counts: map[string]*count{}, gone: make(chan struct{}), ended: make(chan struct{})}
-	one.leaderless, one.added = map[string]bool{}, time.Now()
+	one := &activeRule{
+		Standing: standing, added: time.Now(), counts: map[string]*count{}, leaderless: map[string]bool{},
+		gone: make(chan struct{}), ended: make(chan struct{}), testEnded: make(chan struct{}),
+	}
 	s.rules = append(s.rules, one)
 	if r.AtOnce() {
 		one.Matched = 1
@@ -258,12 +263,11 @@ func (s *Set) Clear() {
 // a killed broker runs again. It then forgets all hits, because they belong to the data before a reset.
 func (s *Set) End(ctx context.Context) error {
 	traffic.Of(s).Clients.DropClosed() // a reset follows, and must not race with the requests that are released
-	traffic.Of(s).EndedEarly.Store(false)
 	s.Clear()
 	defer traffic.Of(s).Clear()
 	s.mu.Lock()
 	for _, r := range s.removed {
-		r.endLocked()
+		r.endLocked(false)
 	}
 	s.mu.Unlock()
 	for {

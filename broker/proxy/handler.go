@@ -13,7 +13,6 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/notes"
-	"github.com/oncelog/oncelog/internal/traffic"
 )
 
 // Handler returns the control API, with which programs add rules, wait for their hits and watch the traffic:
@@ -168,10 +167,11 @@ func (h handler) end(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), endTime)
 	defer cancel()
 	id := r.PathValue("id")
-	endedEarly := &traffic.Of(h.faults).EndedEarly
-	endedEarly.Store(early) // first, so that a stall outlasts the rule
-	err := h.faults.Finish(ctx, id)
-	endedEarly.Store(early && err == nil)
+	finish := h.faults.Finish
+	if early {
+		finish = h.faults.FinishEarly
+	}
+	err := finish(ctx, id)
 	if errors.Is(err, fault.ErrNoRule) {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return

@@ -11,7 +11,6 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/settings"
-	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -208,19 +207,15 @@ func (p *Proxy) beginStalls(hit *fault.Hit, node int32, v *victim) (begun []*sta
 // it runs, but Kafka lets it register, and gives its partitions a leader, only when its old session has ended.
 func (p *Proxy) watchStall(s *stall) {
 	defer s.end()
-	ticker := time.NewTicker(returnCheck)
-	defer ticker.Stop()
+	var checks <-chan time.Time
+	if s.role == follower {
+		checks = time.Tick(returnCheck)
+	}
 	for s.role == leader || p.config.Stalls.Brokers.State(s.victim.node) != "" {
-		finished := s.hit.Finished()
-		if traffic.Of(p.faults).EndedEarly.Load() { // the broker returns, but the test goes on
-			finished = nil
-		}
 		select {
-		case <-ticker.C:
-		case <-finished:
-			if !traffic.Of(p.faults).EndedEarly.Load() {
-				return
-			}
+		case <-checks:
+		case <-s.hit.TestEnded():
+			return
 		case <-s.ctx.Done():
 			return
 		}

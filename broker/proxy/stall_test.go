@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -77,19 +76,34 @@ func TestTheEndOfATestWaitsForItsStalledRequests(t *testing.T) {
 	})
 }
 
+// Rule 1 kills the broker. The ends of the other rules belong to other tests or subtests, and must not change its wait.
 func TestAStallOutlastsARuleThatEndsEarly(t *testing.T) {
 	for _, test := range []struct {
+		name string
 		ends []string
 		wait time.Duration
-	}{{[]string{"?early=true"}, testSession}, {[]string{"?early=true", ""}, 0}} {
-		inStallingShop(t, fmt.Sprint(len(test.ends)), func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
-			id, began := s.rule("kill"), time.Now()
-			s.hits(id)
-			for _, query := range test.ends {
-				s.proxy.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/api/faults/"+id+"/end"+query, nil))
+	}{
+		{"early", []string{"1/end?early=true"}, testSession},
+		{"early twice", []string{"1/end?early=true", "1/end?early=true"}, testSession},
+		{"then with its test", []string{"1/end?early=true", "1/end"}, 0},
+		{"early after its test", []string{"1/end", "1/end?early=true"}, 0},
+		{"then another rule", []string{"1/end?early=true", "2/end"}, testSession},
+		{"then a failed rule", []string{"1/end?early=true", "2/end?early=true"}, testSession},
+		{"then an unknown rule", []string{"1/end?early=true", "9/end"}, testSession},
+	} {
+		inStallingShop(t, test.name, func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+			began := time.Now()
+			s.hits(s.rule("kill"))
+			s.rule("drop api=EndTxn txid=none")
+			for _, path := range test.ends {
+				s.proxy.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/api/faults/"+path, nil))
 			}
-			if conn.must(write); time.Since(began).Round(time.Second) != test.wait {
-				s.Errorf("the write has waited %v, want %v", time.Since(began), test.wait)
+			conn.must(write)
+			if waited := time.Since(began).Round(time.Second); waited != test.wait {
+				s.Errorf("the write has waited %v, want %v", waited, test.wait)
+			}
+			if got, want := s.faults.HasEndedEarly(), test.wait > 0; got != want {
+				s.Errorf("HasEndedEarly returns %t, want %t", got, want)
 			}
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,8 +26,6 @@ type Tracker struct {
 	Offsets  Offsets
 	Contents Contents
 	Clients  Clients
-	// EndedEarly is true while a test goes on that has ended a rule. The effects of that rule can still follow.
-	EndedEarly atomic.Bool
 
 	mu      sync.Mutex // guards the fields below, and those of each Attempt
 	last    int64      // the number of the newest Attempt or Write

@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 
@@ -38,7 +37,7 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 	defer cancel()
 	r := c.newRecords(topic, max(count, 0))
 	c.noteLateWrite(ctx)
-	hasRule := len(c.rules()) > 0 || c.Faults != nil && traffic.Of(c.Faults).EndedEarly.Load()
+	hasRule := len(c.rules()) > 0 || c.Faults != nil && c.Faults.HasEndedEarly()
 	err := r.wait(ctx, hasRule && c.Tests.hasHistory())
 	slices.SortStableFunc(r.found, func(a, b *kgo.Record) int { return cmp.Compare(a.Partition, b.Partition) })
 	if err != nil {
