@@ -26,7 +26,7 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 	}
 	if rule.Act.Apart() {
 		if rule.At == "response" && answered {
-			if s.p.causesStall(rule) { // now, so that the fault follows the response at once
+			if s.p.causesBrokerWait(rule) { // now, so that the fault follows the response at once
 				e.victim = s.p.survey(ctx, s.node)
 			}
 			return s.forward(ctx, e, frame, true)

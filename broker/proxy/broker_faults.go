@@ -62,8 +62,8 @@ func (p *Proxy) applyBrokerFault(ctx context.Context, hit *fault.Hit, surveyed *
 	case err != nil:
 	case hit.Act == fault.BumpEpoch:
 		outcome, err = p.bumpEpoch(ctx, hit.Event.TransactionalID)
-	case p.causesStall(hit.Rule):
-		outcome, end, err = p.breakWithStall(ctx, hit, surveyed)
+	case p.causesBrokerWait(hit.Rule):
+		outcome, end, err = p.breakWithWait(ctx, hit, surveyed)
 	default:
 		outcome, end, err = p.config.Inside.Do(ctx, hit.Rule, hit.Event)
 	}

@@ -24,7 +24,10 @@ var delayingActs = []fault.Act{fault.Delay, fault.Hold, fault.Reorder, fault.Pau
 // tracksCommit reports whether the tracker needs the request r. Any rule can affect a commit: it may delay an earlier
 // response on the same connection, or kill the broker.
 func (p *Proxy) tracksCommit(r protocol.Request) bool {
-	return slices.Contains(commitAPIs, kmsg.Key(r.Key)) && (len(p.faults.List()) > 0 || p.mayStall(r) || traffic.Of(p.faults).HasUnconfirmed())
+	if !slices.Contains(commitAPIs, kmsg.Key(r.Key)) {
+		return false
+	}
+	return len(p.faults.List()) > 0 || p.mayWaitForBroker(r) || traffic.Of(p.faults).HasUnconfirmed()
 }
 
 // beginCommit passes the decoded request of e to the tracker. It returns nil unless that is a commit to be tracked.

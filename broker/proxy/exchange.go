@@ -48,7 +48,7 @@ type arrival struct {
 	confirm func()           // of Offsets.BeginCommit; nil unless the request is an OffsetCommit
 	written func()           // of Proxy.beginWrite
 
-	replicated *replicatedWrite // nil unless a stall can hold the request
+	replicated *replicatedWrite // nil unless a broker wait can hold the request
 }
 
 // A plan is how a request gets its response. The zero value forwards that of the broker.

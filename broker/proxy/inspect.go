@@ -23,7 +23,7 @@ func (p *Proxy) inspects(r protocol.Request) bool {
 	}
 	wanted := func(key kmsg.Key) bool { return p.faults.Wants(key.Int16()) }
 	concernsRule := p.faults.Wants(r.Key) || p.tracksPositions(r) || slices.ContainsFunc(decision.Replaces(r.Key), wanted)
-	return (concernsRule || p.watched() || p.tracksCommit(r) || p.mayStall(r) || asksForCommits(r)) && !findsPage(r)
+	return (concernsRule || p.watched() || p.tracksCommit(r) || p.mayWaitForBroker(r) || asksForCommits(r)) && !findsPage(r)
 }
 
 // inspect reads and decodes the client's next request, of size bytes, and passes it to the fault rules and the traffic

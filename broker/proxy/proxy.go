@@ -92,14 +92,14 @@ type Proxy struct {
 
 	requests, responses *frameBudget
 
-	ctx      context.Context
-	cancel   context.CancelFunc
-	wg       sync.WaitGroup
-	lastConn atomic.Int64
-	clients  atomic.Int64 // connections so far, also to a broker that was down; see session.identify
-	watchers atomic.Pointer[[]*Watcher]
-	control  pagelookup.List // set by Serve
-	stalls   stalls
+	ctx         context.Context
+	cancel      context.CancelFunc
+	wg          sync.WaitGroup
+	lastConn    atomic.Int64
+	clients     atomic.Int64 // connections so far, also to a broker that was down; see session.identify
+	watchers    atomic.Pointer[[]*Watcher]
+	control     pagelookup.List // set by Serve
+	brokerWaits brokerWaits
 
 	mu     sync.Mutex // guards the fields below
 	closed bool
@@ -141,7 +141,7 @@ func Open(config Config) (*Proxy, error) {
 		requests: newFrameBudget(config.MaxHeld), responses: newFrameBudget(config.MaxHeld),
 		conns: map[net.Conn]struct{}{}, nodes: map[int32]*node{}, topics: map[[16]byte]string{}, slow: map[*reorderWait]struct{}{},
 	}
-	p.stalls.victims = map[int32]*victim{}
+	p.brokerWaits.victims = map[int32]*victim{}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if err := p.listen(); err != nil {
 		return nil, errors.Join(fmt.Errorf("listen for clients: %w", err), p.Close())

@@ -203,10 +203,10 @@ func (s *session) enqueue(ctx context.Context, e *exchange) error {
 	}
 }
 
-// forward sends a request's frame to the broker, once no stall holds it. If answered reports that a response is expected,
+// forward sends a request's frame to the broker, once no broker wait holds it. If answered reports that a response is expected,
 // it first queues e, so that the reader of the response finds it.
 func (s *session) forward(ctx context.Context, e *exchange, frame []byte, answered bool) error {
-	if err := s.awaitStalls(ctx, e); err != nil {
+	if err := s.holdForBroker(ctx, e); err != nil {
 		s.abandon(e)
 		return err
 	}
@@ -273,7 +273,7 @@ func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error
 			return context.Cause(ctx)
 		}
 	}
-	if err := s.awaitStalledResponse(ctx, e); err != nil {
+	if err := s.holdResponseForBroker(ctx, e); err != nil {
 		return err
 	}
 	e.settle()

@@ -8,7 +8,7 @@
 //	report.go    both of these, in the form in which waits read them
 //	stalls.go    the requests of any kind for which a client waits because of a rule
 //	progress.go  whether an outage has met any work
-//	offsets.go   whether a commit or a fetch is idle
+//	offsets.go   whether a commit is idle
 //	contents.go  whether a rule has hit only idle requests
 //	clients.go   the connections of the clients
 package traffic

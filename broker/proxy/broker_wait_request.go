@@ -20,16 +20,16 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// This file holds a request back during a stall; see stall.go.
+// This file holds a request back during a broker wait; see broker_wait.go.
 
-// replicatedAPIs lists the requests that a stall can affect.
+// replicatedAPIs lists the requests that a broker wait can affect.
 var replicatedAPIs = []kmsg.Key{
 	kmsg.Produce, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn,
 }
 
-// mayStall reports whether a stall may affect the request r now.
-func (p *Proxy) mayStall(r protocol.Request) bool {
-	return slices.Contains(replicatedAPIs, kmsg.Key(r.Key)) && len(p.stalls.active()) > 0
+// mayWaitForBroker reports whether a broker wait may affect the request r now.
+func (p *Proxy) mayWaitForBroker(r protocol.Request) bool {
+	return slices.Contains(replicatedAPIs, kmsg.Key(r.Key)) && len(p.brokerWaits.active()) > 0
 }
 
 // A replicatedWrite is a request to which Kafka responds only when all in-sync replicas have stored it. Its methods do
@@ -39,7 +39,7 @@ type replicatedWrite struct {
 	topic, key string        // otherwise the internal topic, and the group or the transactional id
 	timeout    time.Duration // after which Kafka responds with an error; 0 for never
 
-	// These are set once a stall holds it.
+	// These are set once a broker wait holds it.
 	turn     *turn
 	timedOut bool      // it was let go at its timeout
 	isSent   bool      // the broker has got it at once, and its response is held instead
@@ -47,7 +47,7 @@ type replicatedWrite struct {
 	answered chan bool // receives whether the client has got the response
 }
 
-// replicatedWriteOf returns the description of a decoded request, or nil if no stall can affect it.
+// replicatedWriteOf returns the description of a decoded request, or nil if no broker wait can affect it.
 func (p *Proxy) replicatedWriteOf(e *fault.Event, request kmsg.Request) *replicatedWrite {
 	config := &p.config.Stalls
 	if config.SessionTimeout <= 0 || !slices.Contains(replicatedAPIs, kmsg.Key(e.Key)) || decision.Spares("", e.ClientID) {
@@ -71,21 +71,21 @@ func (p *Proxy) replicatedWriteOf(e *fault.Event, request kmsg.Request) *replica
 }
 
 // covers reports whether writes to a partition wait during s.
-func (s *stall) covers(topic string, partition int32) bool {
+func (s *brokerWait) covers(topic string, partition int32) bool {
 	return s.victim.roleFor(topic, partition) >= s.role
 }
 
 // holds reports whether w waits during s.
-func (s *stall) holds(w *replicatedWrite) bool {
+func (s *brokerWait) holds(w *replicatedWrite) bool {
 	if w.topic == "" {
 		return slices.ContainsFunc(w.parts, func(part fault.Part) bool { return s.covers(part.Topic, part.Partition) })
 	}
 	return s.covers(w.topic, shard.PartitionFor(w.key, int32(max(len(s.victim.roles[w.topic]), 1))))
 }
 
-// stallFor returns the oldest stall that holds w, or nil.
-func (s *session) stallFor(w *replicatedWrite) *stall {
-	for _, one := range s.p.stalls.active() {
+// brokerWaitFor returns the oldest broker wait that holds w, or nil.
+func (s *session) brokerWaitFor(w *replicatedWrite) *brokerWait {
+	for _, one := range s.p.brokerWaits.active() {
 		if one.holds(w) {
 			return one
 		}
@@ -99,14 +99,14 @@ func (s *session) isCutOff() bool {
 	return state == "paused" || state == "isolated"
 }
 
-// awaitStalls blocks while a stall holds the request of e, or until the request's timeout. It returns an error if ctx
+// holdForBroker blocks while a broker wait holds the request of e, or until the request's timeout. It returns an error if ctx
 // ends first, or if the request must not reach the broker.
-func (s *session) awaitStalls(ctx context.Context, e *exchange) error {
+func (s *session) holdForBroker(ctx context.Context, e *exchange) error {
 	w := e.replicated
 	if w == nil || e.silent {
 		return nil
 	}
-	first := s.stallFor(w)
+	first := s.brokerWaitFor(w)
 	if first == nil {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (s *session) awaitStalls(ctx context.Context, e *exchange) error {
 		return nil
 	}
 	w.answered = make(chan bool, 1)
-	lacksLeader := slices.ContainsFunc(s.p.stalls.active(), func(one *stall) bool { return one.role == leader && one.holds(w) })
+	lacksLeader := slices.ContainsFunc(s.p.brokerWaits.active(), func(one *brokerWait) bool { return one.role == leader && one.holds(w) })
 	if w.isSent = w.topic != "" && !lacksLeader; w.isSent { // Kafka's coordinator checks a request on its arrival
 		return nil
 	}
@@ -127,24 +127,24 @@ func (s *session) awaitStalls(ctx context.Context, e *exchange) error {
 	return nil
 }
 
-// awaitStalledResponse blocks while a stall holds the response of e, or until the request's timeout.
-func (s *session) awaitStalledResponse(ctx context.Context, e *exchange) error {
+// holdResponseForBroker blocks while a broker wait holds the response of e, or until the request's timeout.
+func (s *session) holdResponseForBroker(ctx context.Context, e *exchange) error {
 	if e.replicated == nil || !e.replicated.isSent {
 		return nil
 	}
 	return s.waitOut(ctx, e)
 }
 
-// waitOut blocks until no stall holds e and its turn has come, or until its timeout. It returns an error if ctx ends first.
+// waitOut blocks until no broker wait holds e and its turn has come, or until its timeout. It returns an error if ctx ends first.
 func (s *session) waitOut(ctx context.Context, e *exchange) error {
 	w := e.replicated
 	var timeout <-chan time.Time
 	if w.timeout > 0 {
 		timeout = time.After(w.timeout)
 	}
-	for next := s.stallFor(w); next != nil; next = s.stallFor(w) {
+	for next := s.brokerWaitFor(w); next != nil; next = s.brokerWaitFor(w) {
 		earlier := w.turn
-		w.turn = s.p.stalls.join(next, s.node, e.event.ClientID)
+		w.turn = s.p.brokerWaits.join(next, s.node, e.event.ClientID)
 		earlier.leave() // only now, so that neither the end of a test nor a later request slips in between
 		for wait := next.ctx.Done(); wait != nil; wait = w.turn.previous() {
 			select {
@@ -161,7 +161,7 @@ func (s *session) waitOut(ctx context.Context, e *exchange) error {
 }
 
 // trackStalled tells the waits that s holds the request of e. It returns the function for replicatedWrite.executed.
-func (p *Proxy) trackStalled(e *exchange, s *stall) (executed func()) {
+func (p *Proxy) trackStalled(e *exchange, s *brokerWait) (executed func()) {
 	w, end, written := e.replicated, p.stallRequest(e.event, s.hit), func() {}
 	if e.request.Key == keyProduce {
 		write := writeOf(e.event)
@@ -171,7 +171,7 @@ func (p *Proxy) trackStalled(e *exchange, s *stall) (executed func()) {
 	return sync.OnceFunc(func() {
 		written()
 		if w.timedOut { // on Kafka, readers would not see it yet, and its client's retries follow
-			context.AfterFunc(w.turn.stall.ctx, end)
+			context.AfterFunc(w.turn.wait.ctx, end)
 		} else {
 			end()
 		}
@@ -196,7 +196,7 @@ func (w *replicatedWrite) reportAnswer(isSent bool) {
 	}
 }
 
-// awaitAnswer blocks until the client has got the response to w, if a stall has held it. It returns an error if the client
+// awaitAnswer blocks until the client has got the response to w, if a broker wait has held it. It returns an error if the client
 // has gone. As on Kafka, the requests behind w are then discarded, so they cannot undo the client's later ones.
 func (s *session) awaitAnswer(ctx context.Context, w *replicatedWrite) error {
 	if w == nil || w.answered == nil {
@@ -223,7 +223,7 @@ func (p *Proxy) withTimeout(e *exchange, frame []byte) ([]byte, error) {
 	if produce, ok := response.(*kmsg.ProduceResponse); ok {
 		for _, t := range produce.Topics {
 			for i, one := range t.Partitions {
-				if one.ErrorCode == 0 && e.replicated.turn.stall.covers(cmp.Or(t.Topic, p.topicName(t.TopicID)), one.Partition) {
+				if one.ErrorCode == 0 && e.replicated.turn.wait.covers(cmp.Or(t.Topic, p.topicName(t.TopicID)), one.Partition) {
 					t.Partitions[i].ErrorCode = kerr.RequestTimedOut.Code
 				}
 			}
@@ -236,11 +236,11 @@ func (p *Proxy) withTimeout(e *exchange, frame []byte) ([]byte, error) {
 	return protocol.AppendResponse(nil, e.request.CorrelationID, response)
 }
 
-// A turn is the place of a request in the queue of a stall. Kafka has stored such a request on its arrival, so a client's
+// A turn is the place of a request in the queue of a broker wait. Kafka has stored such a request on its arrival, so a client's
 // retry on another connection must not overtake it.
 type turn struct {
-	stalls *stalls
-	stall  *stall
+	waits  *brokerWaits
+	wait   *brokerWait
 	node   int32
 	client string
 	left   chan struct{}
@@ -248,8 +248,8 @@ type turn struct {
 }
 
 // join appends a client's request for the broker node to the queue of one. The end of its test waits until it has left.
-func (s *stalls) join(one *stall, node int32, client string) *turn {
-	t := &turn{stalls: s, stall: one, node: node, client: client, left: make(chan struct{})}
+func (s *brokerWaits) join(one *brokerWait, node int32, client string) *turn {
+	t := &turn{waits: s, wait: one, node: node, client: client, left: make(chan struct{})}
 	release := one.hit.HoldBack()
 	t.remove = sync.OnceFunc(func() {
 		s.mu.Lock()
@@ -274,9 +274,9 @@ func (t *turn) leave() {
 // previous returns a channel that is closed when the request before t leaves the queue, among those of the same client for
 // the same broker. It returns nil if t is the first.
 func (t *turn) previous() <-chan struct{} {
-	t.stalls.mu.Lock()
-	defer t.stalls.mu.Unlock()
-	for _, other := range slices.Backward(t.stall.queue[:slices.Index(t.stall.queue, t)]) {
+	t.waits.mu.Lock()
+	defer t.waits.mu.Unlock()
+	for _, other := range slices.Backward(t.wait.queue[:slices.Index(t.wait.queue, t)]) {
 		if other.node == t.node && other.client == t.client {
 			return other.left
 		}

@@ -22,22 +22,22 @@ import (
 // sessionTimeout is the default of broker.session.timeout.ms.
 const sessionTimeout = 9 * time.Second
 
-// The partitions of orders in a stallScene, by the role of its victim.
+// The partitions of orders in a waitScene, by the role of its victim.
 const led, followed = 0, 1
 
-// A stallScene has three brokers. The victim follows the only partition of each internal topic.
-type stallScene struct {
+// A waitScene has three brokers. The victim follows the only partition of each internal topic.
+type waitScene struct {
 	*testing.T
 	*brokertest.Cluster
 	victim  int32
 	healthy *brokertest.Server
 }
 
-// inStallScene runs a subtest in virtual time. The group billing has committed offset 0 of the followed partition.
-func inStallScene(t *testing.T, name string, properties map[string]string, test func(stallScene)) {
+// inWaitScene runs a subtest in virtual time. The group billing has committed offset 0 of the followed partition.
+func inWaitScene(t *testing.T, name string, properties map[string]string, test func(waitScene)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := stallScene{T: t, Cluster: brokertest.StartCluster(t, 3, brokertest.Options{Properties: properties})}
+			s := waitScene{T: t, Cluster: brokertest.StartCluster(t, 3, brokertest.Options{Properties: properties})}
 			s.healthy = s.Servers[0]
 			client := s.client(kgo.TransactionalID("pay"))
 			_, _, err := client.ProducerID(t.Context())
@@ -56,7 +56,7 @@ func inStallScene(t *testing.T, name string, properties map[string]string, test 
 	})
 }
 
-func (s stallScene) createOrders(client *kgo.Client, victim, a, b int32) {
+func (s waitScene) createOrders(client *kgo.Client, victim, a, b int32) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{
 		{Topic: "orders", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{
@@ -73,20 +73,20 @@ func (s stallScene) createOrders(client *kgo.Client, victim, a, b int32) {
 }
 
 // pass advances the virtual time.
-func (s stallScene) pass(d time.Duration) { <-time.After(d) }
+func (s waitScene) pass(d time.Duration) { <-time.After(d) }
 
-func (s stallScene) client(options ...kgo.Opt) *kgo.Client {
+func (s waitScene) client(options ...kgo.Opt) *kgo.Client {
 	return ordersClient(s.T, s.healthy, nil, options...)
 }
 
 // fault adds a rule for the victim, and returns the end of its test.
-func (s stallScene) fault(rule string) (end func() string) {
+func (s waitScene) fault(rule string) (end func() string) {
 	return addRule(s.T, s.healthy, fmt.Sprintf("%s node=%d", rule, s.victim))
 }
 
 // commit commits an offset of billing with a rawClient, and repeats that after a timeout. franz-go's own retry would first
 // look for the coordinator, perhaps at a paused broker.
-func (s stallScene) commit(client *kgo.Client, offset int64) error {
+func (s waitScene) commit(client *kgo.Client, offset int64) error {
 	err := s.commitOnce(s.Context(), client, offset)
 	if errors.Is(err, kerr.CoordinatorNotAvailable) {
 		err = s.commitOnce(s.Context(), client, offset)
@@ -94,7 +94,7 @@ func (s stallScene) commit(client *kgo.Client, offset int64) error {
 	return err
 }
 
-func (s stallScene) commitOnce(ctx context.Context, client *kgo.Client, offset int64) error {
+func (s waitScene) commitOnce(ctx context.Context, client *kgo.Client, offset int64) error {
 	request := kmsg.NewPtrOffsetCommitRequest()
 	request.Group = "billing"
 	request.Topics = []kmsg.OffsetCommitRequestTopic{
@@ -108,7 +108,7 @@ func (s stallScene) commitOnce(ctx context.Context, client *kgo.Client, offset i
 }
 
 // writer returns a function that writes a record to a partition of orders. Its client has written one already.
-func (s stallScene) writer(partition int32, options ...kgo.Opt) func() error {
+func (s waitScene) writer(partition int32, options ...kgo.Opt) func() error {
 	client := s.client(options...)
 	write := func() error { return writeOrder(s.T, client, partition, "x") }
 	mustSucceed(s.T, write())
@@ -122,7 +122,7 @@ type step struct {
 }
 
 // want runs the steps concurrently. Each may take a second longer, for a failover and the backoff of its client.
-func (s stallScene) want(steps map[string]step) {
+func (s waitScene) want(steps map[string]step) {
 	s.Helper()
 	var all sync.WaitGroup
 	began := time.Now()
@@ -153,7 +153,7 @@ func TestWritesWaitAsLongAsOnKafka(t *testing.T) {
 		{"kill", "3000", short, short},
 		{"kill", "0", 0, 0},
 	} {
-		inStallScene(t, test.rule+", "+test.setting, map[string]string{"broker.session.timeout.ms": test.setting}, func(s stallScene) {
+		inWaitScene(t, test.rule+", "+test.setting, map[string]string{"broker.session.timeout.ms": test.setting}, func(s waitScene) {
 			committer, auditor, payer := s.rawClient(), s.client(), beginPaymentTo(s, followed)
 			audit := func() error { return auditor.ProduceSync(s.Context(), &kgo.Record{Topic: "audit"}).FirstErr() }
 			mustSucceed(s.T, s.commit(committer, 1), audit())
@@ -177,15 +177,15 @@ func TestWritesWaitAsLongAsOnKafka(t *testing.T) {
 	}
 }
 
-func beginPaymentTo(s stallScene, partition int32) *kgo.Client {
+func beginPaymentTo(s waitScene, partition int32) *kgo.Client {
 	producer := s.client(kgo.TransactionalID("pay"))
 	mustSucceed(s.T, producer.BeginTransaction(), writeOrder(s.T, producer, partition, "paid"))
 	return producer
 }
 
-func TestTheRequestOfARuleBeginsAStall(t *testing.T) {
+func TestTheRequestOfARuleBeginsABrokerWait(t *testing.T) {
 	for at, first := range map[string]time.Duration{"request": sessionTimeout, "response": 0} {
-		inStallScene(t, at, nil, func(s stallScene) {
+		inWaitScene(t, at, nil, func(s waitScene) {
 			write := s.writer(led)
 			s.Fault(s.T, "kill api=Produce topic=orders for=1s at="+at)
 			s.want(map[string]step{"the first write": {write, first}})
@@ -196,7 +196,7 @@ func TestTheRequestOfARuleBeginsAStall(t *testing.T) {
 
 func TestWritesWaitAfterTheKillOfTheOnlyBroker(t *testing.T) {
 	withVirtualCluster(t, "kill", 1, func(t *testing.T, c *brokertest.Cluster) {
-		s := stallScene{T: t, Cluster: c, victim: 1, healthy: c.Servers[0]}
+		s := waitScene{T: t, Cluster: c, victim: 1, healthy: c.Servers[0]}
 		write := s.writer(0)
 		c.Fault(t, "kill for=1s")
 		s.pass(2 * time.Second)
@@ -209,7 +209,7 @@ func TestWritesWaitAfterTheKillOfTheOnlyBroker(t *testing.T) {
 }
 
 func TestASecondFaultDoesNotRenewTheSession(t *testing.T) {
-	inStallScene(t, "isolate, then kill", nil, func(s stallScene) {
+	inWaitScene(t, "isolate, then kill", nil, func(s waitScene) {
 		write := s.writer(followed)
 		defer s.fault("isolate")()
 		s.pass(4 * time.Second)
@@ -218,9 +218,9 @@ func TestASecondFaultDoesNotRenewTheSession(t *testing.T) {
 	})
 }
 
-func TestOnlyRulesCauseAStall(t *testing.T) {
+func TestOnlyRulesCauseABrokerWait(t *testing.T) {
 	for name, stop := range map[string]func(*brokertest.Cluster, int32) error{"Kill": (*brokertest.Cluster).Kill, "Stop": (*brokertest.Cluster).Stop} {
-		inStallScene(t, name, nil, func(s stallScene) {
+		inWaitScene(t, name, nil, func(s waitScene) {
 			s.Fault(s.T, "delay api=Produce topic=orders for=1ms") // so that the clients pass the proxy
 			steps := map[string]step{"follower": {s.writer(followed), 0}, "leader": {s.writer(led), 0}}
 			mustSucceed(s.T, stop(s.Cluster, s.victim))
@@ -229,8 +229,8 @@ func TestOnlyRulesCauseAStall(t *testing.T) {
 	}
 }
 
-func TestAStallEndsWithItsTestOrAReset(t *testing.T) {
-	inStallScene(t, "test", nil, func(s stallScene) {
+func TestABrokerWaitEndsWithItsTestOrAReset(t *testing.T) {
+	inWaitScene(t, "test", nil, func(s waitScene) {
 		write, end := s.writer(led), s.fault("kill")
 		s.want(map[string]step{"write": {write, 2 * time.Second}, "end": {func() error {
 			s.pass(2 * time.Second)
@@ -242,7 +242,7 @@ func TestAStallEndsWithItsTestOrAReset(t *testing.T) {
 		}, 2 * time.Second}})
 		s.want(map[string]step{"the next test's write": {write, 0}})
 	})
-	inStallScene(t, "reset", nil, func(s stallScene) {
+	inWaitScene(t, "reset", nil, func(s waitScene) {
 		write := s.writer(led)
 		defer s.fault("kill")()
 		s.want(map[string]step{"write": {write, 2 * time.Second}, "reset": {func() error {
@@ -253,7 +253,7 @@ func TestAStallEndsWithItsTestOrAReset(t *testing.T) {
 }
 
 // endOffset returns the high watermark of a partition of orders, without a wait for stalled requests.
-func (s stallScene) endOffset(partition int32) int64 {
+func (s waitScene) endOffset(partition int32) int64 {
 	ends, err := kadm.NewClient(s.client()).ListEndOffsets(s.Context(), "orders")
 	if err = errors.Join(err, ends.Error()); err != nil {
 		s.Error(err)
@@ -262,19 +262,19 @@ func (s stallScene) endOffset(partition int32) int64 {
 }
 
 // sendRaw sends a request to the healthy broker, without retries.
-func (s stallScene) sendRaw(ctx context.Context, client *kgo.Client, request kmsg.Request) (kmsg.Response, error) {
+func (s waitScene) sendRaw(ctx context.Context, client *kgo.Client, request kmsg.Request) (kmsg.Response, error) {
 	return client.Broker(int(s.healthy.NodeID())).Request(ctx, request)
 }
 
 // rawClient returns a client whose requests name their topics, instead of giving their ids.
-func (s stallScene) rawClient() *kgo.Client {
+func (s waitScene) rawClient() *kgo.Client {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 9)
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 12)
 	return s.client(kgo.MaxVersions(versions))
 }
 
-func (s stallScene) wantCommitted(want int64) {
+func (s waitScene) wantCommitted(want int64) {
 	s.Helper()
 	offsets, err := kadm.NewClient(s.client()).FetchOffsets(s.Context(), "billing")
 	if got := offsets["orders"][followed].At; err != nil || got != want {
@@ -284,7 +284,7 @@ func (s stallScene) wantCommitted(want int64) {
 
 // As on Kafka, the write is stored although its client gets an error.
 func TestAStalledWriteTimesOut(t *testing.T) {
-	inStallScene(t, "Produce", nil, func(s stallScene) {
+	inWaitScene(t, "Produce", nil, func(s waitScene) {
 		batch := record.NewBuilder(record.NoProducer())
 		batch.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("x")})
 		request := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 2000, Topics: []kmsg.ProduceRequestTopic{
@@ -305,7 +305,7 @@ func TestAStalledWriteTimesOut(t *testing.T) {
 			s.Errorf("%d records, want 1", stored)
 		}
 	})
-	inStallScene(t, "OffsetCommit", nil, func(s stallScene) {
+	inWaitScene(t, "OffsetCommit", nil, func(s waitScene) {
 		defer s.fault("kill")()
 		s.want(map[string]step{"commit": {func() error {
 			return wantError(s.commitOnce(s.Context(), s.rawClient(), 7), kerr.CoordinatorNotAvailable)
@@ -320,7 +320,7 @@ func TestAWriteThatTimesOutAtAKilledLeaderIsNotStored(t *testing.T) {
 		"by the timeout of its request": {kgo.ProduceRequestTimeout(2 * time.Second)},
 		"because its client has gone":   nil,
 	} {
-		inStallScene(t, name, nil, func(s stallScene) {
+		inWaitScene(t, name, nil, func(s waitScene) {
 			client := s.client(append(options, kgo.DisableIdempotentWrite())...)
 			mustSucceed(s.T, writeOrder(s.T, client, led, "x"))
 			defer s.fault("kill")()
@@ -337,7 +337,7 @@ func TestAWriteThatTimesOutAtAKilledLeaderIsNotStored(t *testing.T) {
 
 // Kafka's coordinator decides on the arrival of EndTxn, and only its response waits for the followers.
 func TestAStalledCommitDoesNotLetItsTransactionExpire(t *testing.T) {
-	inStallScene(t, "kill", map[string]string{"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"}, func(s stallScene) {
+	inWaitScene(t, "kill", map[string]string{"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"}, func(s waitScene) {
 		payer := s.client(kgo.TransactionalID("pay"), kgo.TransactionTimeout(10*time.Second))
 		mustSucceed(s.T, payer.BeginTransaction(), writeOrder(s.T, payer, followed, "paid"))
 		s.pass(4 * time.Second)
@@ -355,7 +355,7 @@ func wantError(got, want error) error {
 
 // A client gives up on its commits, and sends a newer one on another connection each time.
 func TestStalledRequestsOfAClientKeepTheirOrder(t *testing.T) {
-	inStallScene(t, "commits", map[string]string{"broker.session.timeout.ms": "4000"}, func(s stallScene) {
+	inWaitScene(t, "commits", map[string]string{"broker.session.timeout.ms": "4000"}, func(s waitScene) {
 		defer s.fault("kill")()
 		const last = 10
 		for offset := int64(1); offset < last; offset++ {
@@ -371,8 +371,8 @@ func TestStalledRequestsOfAClientKeepTheirOrder(t *testing.T) {
 	})
 }
 
-func TestWaitsOutlastAStall(t *testing.T) {
-	inStallScene(t, "group", nil, func(s stallScene) {
+func TestWaitsOutlastABrokerWait(t *testing.T) {
+	inWaitScene(t, "group", nil, func(s waitScene) {
 		committer := s.rawClient()
 		mustSucceed(s.T, s.writer(followed)(), s.commit(committer, 0))
 		defer s.fault("kill")()
@@ -381,7 +381,7 @@ func TestWaitsOutlastAStall(t *testing.T) {
 			"wait":   {func() error { return s.WaitFor(s.Context(), "billing", "orders") }, sessionTimeout},
 		})
 	})
-	inStallScene(t, "transaction", nil, func(s stallScene) {
+	inWaitScene(t, "transaction", nil, func(s waitScene) {
 		payer := beginPaymentTo(s, followed)
 		defer s.fault("kill")()
 		s.want(map[string]step{
@@ -391,9 +391,9 @@ func TestWaitsOutlastAStall(t *testing.T) {
 	})
 }
 
-// After its restart, the broker's partitions are still stalled, although the rule's own fault is over.
-func TestAReadOutlastsAStall(t *testing.T) {
-	inStallScene(t, "kill for=1s", nil, func(s stallScene) {
+// After its restart, writes still wait for the broker's partitions, although the rule's own fault is over.
+func TestAReadOutlastsABrokerWait(t *testing.T) {
+	inWaitScene(t, "kill for=1s", nil, func(s waitScene) {
 		write := s.writer(led)
 		defer s.fault("kill for=1s")()
 		written := make(chan error, 1)
@@ -404,8 +404,8 @@ func TestAReadOutlastsAStall(t *testing.T) {
 	})
 }
 
-func TestTheWaitUntilIdleOutlastsAStall(t *testing.T) {
-	inStallScene(t, "kill", map[string]string{"oncelog.idle.ignore": "billing"}, func(s stallScene) {
+func TestTheWaitUntilIdleOutlastsABrokerWait(t *testing.T) {
+	inWaitScene(t, "kill", map[string]string{"oncelog.idle.ignore": "billing"}, func(s waitScene) {
 		write := s.writer(followed)
 		consumer := s.client(kgo.ConsumerGroup("audit"), kgo.ConsumeTopics("audit"))
 		mustSucceed(s.T, s.Send(s.Context(), "audit", "a"), consumer.PollFetches(s.Context()).Err(), consumer.CommitUncommittedOffsets(s.Context()))

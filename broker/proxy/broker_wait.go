@@ -15,9 +15,10 @@ import (
 )
 
 // This file finds the partitions whose writes would wait on Kafka after the rule kill, pause or isolate, and for how long.
-// stall_request.go holds those writes back. Decision 0613 gives the reasons.
+// broker_wait_request.go holds those writes back. Decision 0613 gives the reasons.
 
-// Stalls makes writes wait after the rules kill, pause and isolate, as they do on Kafka. With the zero value, they do not.
+// Stalls makes writes wait for a broker after the rules kill, pause and isolate, as they do on Kafka. With the zero value,
+// they do not.
 type Stalls struct {
 	Brokers        Targets
 	SessionTimeout time.Duration // the longest that writes wait for a broker
@@ -48,7 +49,7 @@ func StallsOf(brokers Targets, properties map[string]string) (Stalls, error) {
 const (
 	// surveyTime bounds how long a fault waits for the list of its broker's partitions.
 	surveyTime = 2 * time.Second
-	// returnCheck is how often a stall checks whether its broker is back. Commands and other rules can bring it back too.
+	// returnCheck is how often a broker wait checks whether its broker is back. Commands and other rules can bring it back too.
 	returnCheck = 20 * time.Millisecond
 )
 
@@ -76,34 +77,34 @@ func (v *victim) roleFor(topic string, partition int32) role {
 	return v.other
 }
 
-// A stall is a time in which writes wait for a broker.
-type stall struct {
+// A brokerWait is a time in which writes wait for a broker.
+type brokerWait struct {
 	hit    *fault.Hit
 	victim *victim
 	role   role            // it affects the partitions for which the victim has this role
 	ctx    context.Context // ends with it
 	end    context.CancelFunc
 
-	queue []*turn // the requests that it holds, in the order of their arrival; guarded by stalls.mu
+	queue []*turn // the requests that it holds, in the order of their arrival; guarded by brokerWaits.mu
 }
 
-// stalls holds the stalls of a proxy.
-type stalls struct {
+// brokerWaits holds the broker waits of a proxy.
+type brokerWaits struct {
 	mu      sync.Mutex // guards the fields below
-	all     []*stall
+	all     []*brokerWait
 	victims map[int32]*victim // the newest of each broker
 }
 
-// active returns the stalls that have not ended, oldest first.
-func (s *stalls) active() []*stall {
+// active returns the broker waits that have not ended, oldest first.
+func (s *brokerWaits) active() []*brokerWait {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all = slices.DeleteFunc(s.all, func(one *stall) bool { return one.ctx.Err() != nil })
+	s.all = slices.DeleteFunc(s.all, func(one *brokerWait) bool { return one.ctx.Err() != nil })
 	return slices.Clone(s.all)
 }
 
-// causesStall reports whether writes wait after the fault of rule.
-func (p *Proxy) causesStall(rule fault.Rule) bool {
+// causesBrokerWait reports whether writes wait after the fault of rule.
+func (p *Proxy) causesBrokerWait(rule fault.Rule) bool {
 	isOutage := rule.Act == fault.Kill || rule.Act == fault.Pause || rule.Act == fault.Isolate
 	return isOutage && !rule.Fast && p.config.Stalls.SessionTimeout > 0
 }
@@ -157,9 +158,9 @@ func (p *Proxy) upstreamOf(node int32) string {
 	return ""
 }
 
-// breakWithStall carries out the fault of hit as Inside.Do does, and lets writes wait for its broker. v is the result of
+// breakWithWait carries out the fault of hit as Inside.Do does, and lets writes wait for its broker. v is the result of
 // an earlier survey of that broker, or nil.
-func (p *Proxy) breakWithStall(ctx context.Context, hit *fault.Hit, v *victim) (outcome string, end End, err error) {
+func (p *Proxy) breakWithWait(ctx context.Context, hit *fault.Hit, v *victim) (outcome string, end End, err error) {
 	event := hit.Event
 	if event.Node, err = p.config.Stalls.Brokers.Target(ctx, event); err != nil {
 		return "", nil, err
@@ -167,27 +168,27 @@ func (p *Proxy) breakWithStall(ctx context.Context, hit *fault.Hit, v *victim) (
 	if v == nil {
 		v = p.survey(ctx, event.Node)
 	}
-	begun := p.beginStalls(hit, event.Node, v) // first, so that no write passes while the broker fails
+	begun := p.beginBrokerWaits(hit, event.Node, v) // first, so that no write passes while the broker fails
 	outcome, end, err = p.config.Inside.Do(ctx, hit.Rule, event)
 	for _, s := range begun {
 		if err != nil {
 			s.end()
 		} else {
-			p.wg.Go(func() { p.watchStall(s) })
+			p.wg.Go(func() { p.watchBrokerWait(s) })
 		}
 	}
 	return outcome, end, err
 }
 
-// beginStalls starts the stalls for a fault of the broker node. v is nil if that broker has failed before: its session is
+// beginBrokerWaits starts the broker waits for a fault of the broker node. v is nil if that broker has failed before: its session is
 // then running out since the earlier fault.
-func (p *Proxy) beginStalls(hit *fault.Hit, node int32, v *victim) (begun []*stall) {
-	p.stalls.mu.Lock()
-	defer p.stalls.mu.Unlock()
+func (p *Proxy) beginBrokerWaits(hit *fault.Hit, node int32, v *victim) (begun []*brokerWait) {
+	p.brokerWaits.mu.Lock()
+	defer p.brokerWaits.mu.Unlock()
 	if v != nil {
 		v.due = time.Now().Add(p.config.Stalls.SessionTimeout)
-		p.stalls.victims[node] = v
-	} else if v = p.stalls.victims[node]; v == nil {
+		p.brokerWaits.victims[node] = v
+	} else if v = p.brokerWaits.victims[node]; v == nil {
 		return nil
 	}
 	roles := []role{follower}
@@ -195,17 +196,17 @@ func (p *Proxy) beginStalls(hit *fault.Hit, node int32, v *victim) (begun []*sta
 		roles = []role{leader, follower} // the longer one first, so that its queue has the order of arrival
 	}
 	for _, r := range roles {
-		s := &stall{hit: hit, victim: v, role: r}
+		s := &brokerWait{hit: hit, victim: v, role: r}
 		s.ctx, s.end = context.WithDeadline(p.ctx, v.due)
 		begun = append(begun, s)
 	}
-	p.stalls.all = append(p.stalls.all, begun...)
+	p.brokerWaits.all = append(p.brokerWaits.all, begun...)
 	return begun
 }
 
-// watchStall ends s with its rule's test, or when its broker is back. A broker that was killed follows again as soon as
+// watchBrokerWait ends s with its rule's test, or when its broker is back. A broker that was killed follows again as soon as
 // it runs, but Kafka lets it register, and gives its partitions a leader, only when its old session has ended.
-func (p *Proxy) watchStall(s *stall) {
+func (p *Proxy) watchBrokerWait(s *brokerWait) {
 	defer s.end()
 	var checks <-chan time.Time
 	if s.role == follower {

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// staysUp lets rules stall the writes of broker 1, although that broker keeps running.
+// staysUp lets writes wait for broker 1 after a rule, although that broker keeps running.
 type staysUp struct{}
 
 func (staysUp) Target(context.Context, fault.Event) (int32, error) { return 1, nil }
@@ -23,8 +23,8 @@ func (staysUp) State(int32) string                                 { return "" }
 
 const testSession = 3 * time.Second
 
-// inStallingShop runs test with a Produce request for orders that a stall can hold.
-func inStallingShop(t *testing.T, name string, test func(*shop, *rawConn, *kmsg.ProduceRequest)) {
+// inWaitingShop runs test with a Produce request for orders that a broker wait can hold.
+func inWaitingShop(t *testing.T, name string, test func(*shop, *rawConn, *kmsg.ProduceRequest)) {
 	inShop(t, name, func(s *shop, conn *rawConn) {
 		s.proxy.config.Inside = harmless{}
 		s.proxy.config.Stalls = Stalls{Brokers: staysUp{}, SessionTimeout: testSession, CommitTimeout: time.Second}
@@ -51,12 +51,12 @@ func (s *shop) wantStalled(when string, want int) {
 
 func TestWaitsSeeAStalledRequest(t *testing.T) {
 	for name, timeout := range map[string]int32{"held": 30_000, "timed out": 500} {
-		inStallingShop(t, name, func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+		inWaitingShop(t, name, func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
 			s.hits(s.rule("kill"))
 			write.TimeoutMillis = timeout
 			conn.start(write)
 			pass(testSession - time.Millisecond)
-			s.wantStalled("during the stall", 1)
+			s.wantStalled("during the wait", 1)
 			pass(time.Second)
 			s.wantStalled("after it", 0)
 		})
@@ -64,7 +64,7 @@ func TestWaitsSeeAStalledRequest(t *testing.T) {
 }
 
 func TestTheEndOfATestWaitsForItsStalledRequests(t *testing.T) {
-	inStallingShop(t, "kill", func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+	inWaitingShop(t, "kill", func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
 		id := s.rule("kill")
 		s.hits(id)
 		conn.start(write)
@@ -77,7 +77,7 @@ func TestTheEndOfATestWaitsForItsStalledRequests(t *testing.T) {
 }
 
 // Rule 1 kills the broker. The ends of the other rules belong to other tests or subtests, and must not change its wait.
-func TestAStallOutlastsARuleThatEndsEarly(t *testing.T) {
+func TestABrokerWaitOutlastsARuleThatEndsEarly(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		ends []string
@@ -91,7 +91,7 @@ func TestAStallOutlastsARuleThatEndsEarly(t *testing.T) {
 		{"then a failed rule", []string{"1/end?early=true", "2/end?early=true"}, testSession},
 		{"then an unknown rule", []string{"1/end?early=true", "9/end"}, testSession},
 	} {
-		inStallingShop(t, test.name, func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+		inWaitingShop(t, test.name, func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
 			began := time.Now()
 			s.hits(s.rule("kill"))
 			s.rule("drop api=EndTxn txid=none")
@@ -109,8 +109,8 @@ func TestAStallOutlastsARuleThatEndsEarly(t *testing.T) {
 	}
 }
 
-func TestAFastRuleCausesNoStall(t *testing.T) {
-	inStallingShop(t, "kill", func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
+func TestAFastRuleCausesNoBrokerWait(t *testing.T) {
+	inWaitingShop(t, "kill", func(s *shop, conn *rawConn, write *kmsg.ProduceRequest) {
 		response := httptest.NewRecorder()
 		s.proxy.Handler().ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/api/faults?fast=true", strings.NewReader(`{"rule": "kill"}`)))
 		if response.Code != http.StatusCreated {
