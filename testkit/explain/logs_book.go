@@ -21,6 +21,8 @@ type book struct {
 	topicID    string
 	epoch      int32 // of the newest leader
 	replicated int64 // its high watermark
+	appended   int64 // the offset after the newest batch in the events
+	due        int64 // the same when the newest State began; the State could not have counted later batches
 
 	closed findings // about the batches whose events have left the window
 	open   findings // about the others; each audit replaces them
@@ -64,7 +66,10 @@ func (f *findings) add(r run) {
 // cut drops the findings about the records that the new leader in e does not have. Its log ends at the offset end.
 // It applies the rule of history.Batch.TruncatedBy to the batches whose events are gone.
 func (b *book) cut(e *event.Event, end int64) {
-	b.epoch, b.from = e.LeaderEpoch, min(b.from, end)
+	b.epoch = e.LeaderEpoch
+	b.from = min(b.from, end)
+	b.appended = min(b.appended, end)
+	b.due = min(b.due, end)
 	for i, r := range b.closed.runs {
 		if r.last >= end && r.acknowledged {
 			first := max(r.first, end)
@@ -268,12 +273,37 @@ func eachOriginal(copies []snapshot.Repeat, do func(first, last int64, copies in
 	}
 }
 
+// pending returns the number of acknowledged records after the counted ones. A leader that is cut off has such records until the next
+// one is elected. areDistinct is false if some of them may repeat others.
+func (r *report) pending() (records int64, areDistinct bool) {
+	end := r.log.Counts.End
+	areDistinct = true
+	for _, one := range r.runs {
+		n := min(one.last+1, r.due) - max(one.first, end)
+		if n <= 0 || !one.acknowledged {
+			continue
+		}
+		if r.log.LogStartOffset < 0 { // no leader has responded yet, so they may be replicated, or deleted
+			return 0, false
+		}
+		records += n
+		areDistinct = areDistinct && one.checked
+	}
+	for _, d := range r.doubled {
+		areDistinct = areDistinct && (d.Last < end || d.Base >= r.due)
+	}
+	return records, areDistinct
+}
+
 // finish sets the numbers that are known only if all stored records were checked.
 func (r *report) finish() {
 	c := &r.log.Counts
 	c.Dropped = r.closed.dropped + r.open.dropped
-	c.Acknowledged, c.Sent = c.Acknowledged+c.Lost, c.Stored-c.Duplicates+c.Lost+c.Dropped
-	if c.Checked != c.Stored || c.AtMost {
+	pending, areDistinct := r.pending()
+	c.Pending = pending
+	c.Acknowledged += c.Lost + c.Pending
+	c.Sent = c.Stored - c.Duplicates + c.Pending + c.Lost + c.Dropped
+	if c.Checked != c.Stored || c.AtMost || !areDistinct {
 		c.Acknowledged, c.Sent = -1, -1
 	}
 	if r.closed.unsure || r.open.unsure {

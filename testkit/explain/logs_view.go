@@ -55,7 +55,11 @@ func (v *logsView) mark(ctx context.Context, client *kgo.Client, s *snapshot.Sta
 			}
 		}
 	}
-	if changed := v.window.read(v.ring, internal, v.note); changed || !v.settled {
+	for _, b := range v.books {
+		b.due = b.appended
+	}
+	changed := v.window.read(v.ring, internal, func(e *event.Event) { v.note(e, s.Event) })
+	if changed || !v.settled {
 		v.audit(ctx, client, s, logs)
 	}
 	for i, t := range s.Topics {
@@ -76,8 +80,8 @@ func (v *logsView) bookOf(id history.PartitionID) *book {
 	return v.books[id]
 }
 
-// note applies a new event to the findings of earlier audits.
-func (v *logsView) note(e *event.Event) {
+// note applies a new event to the findings of earlier audits. began is the newest event from before the queries of the State.
+func (v *logsView) note(e *event.Event, began uint64) {
 	if e.Deletes(e.Topic) {
 		maps.DeleteFunc(v.books, func(id history.PartitionID, _ *book) bool { return e.Deletes(id.Topic) })
 	}
@@ -94,6 +98,12 @@ func (v *logsView) note(e *event.Event) {
 		}
 		if e.Kind == event.Advance && e.LeaderEpoch == b.epoch {
 			b.replicated = e.HighWatermark
+		}
+		if e.Kind == event.Append && e.LeaderEpoch == b.epoch {
+			b.appended = max(b.appended, e.LastOffset+1)
+			if e.N <= began {
+				b.due = b.appended
+			}
 		}
 	}
 }

@@ -1,7 +1,9 @@
 package explain_test
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,7 +20,6 @@ import (
 )
 
 // watchCounts returns a function that checks the counts of the test topic, in a console that stays open.
-// If want begins with a comma, it is only a part of them.
 func (s *stage) watchCounts() (check func(what, want string)) {
 	options := []kgo.Opt{kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)}
 	page := console.New(console.Config{Client: options, Events: s.ring, Copies: explain.MarkCopies(s.ring)})
@@ -33,12 +34,15 @@ func (s *stage) watchCounts() (check func(what, want string)) {
 		for _, more := range []struct {
 			n    int64
 			text string
-		}{{c.Repeated, fmt.Sprint("stored ", c.Times, " times")}, {c.Unanswered, "unanswered"}, {c.Lost, "lost"}, {c.Dropped, "dropped"}} {
+		}{
+			{c.Repeated, fmt.Sprint("stored ", c.Times, " times")}, {c.Unanswered, "unanswered"},
+			{c.Pending, "pending"}, {c.Lost, "lost"}, {c.Dropped, "dropped"},
+		} {
 			if more.n != 0 {
 				got += fmt.Sprint(", ", more.n, " ", more.text)
 			}
 		}
-		if isPart := strings.HasPrefix(want, ","); got != want && !(isPart && strings.Contains(got, want)) {
+		if got != want {
 			s.t.Errorf("%s: %s, want %s", what, got, want)
 		}
 	}
@@ -109,25 +113,35 @@ func TestCompactionRemovesADuplicate(t *testing.T) {
 	})
 }
 
+// eachLink calls do for both directions between each two of the brokers.
+func eachLink(brokers []*brokertest.Server, do func(from, to string)) {
+	for _, from := range brokers {
+		for _, to := range brokers {
+			if from != to {
+				do(brokertest.HostName(from.NodeID()), brokertest.HostName(to.NodeID()))
+			}
+		}
+	}
+}
+
 // More records are lost than an audit sees again, after the console has counted them.
 func TestALongLossIsCountedWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3, keepForever)
 		check, leader := s.watchCounts(), s.servers[s.leader()-1]
 		p := &rawProducer{stage: s, dial: leader.Dial, address: leader.Address(), name: "shop", acks: 1}
-		p.play("a")
+		p.write("a")
 		check("before the failure", "1 sent, 1 acknowledged, 1 stored, 1 checked")
-		for _, other := range s.servers {
-			if other != leader {
-				s.cluster.Network.Cut(brokertest.HostName(leader.NodeID()), brokertest.HostName(other.NodeID()))
-				s.cluster.Network.Cut(brokertest.HostName(other.NodeID()), brokertest.HostName(leader.NodeID()))
-			}
-		}
+		eachLink(s.servers, s.cluster.Network.Cut) // between the followers too, so that no election comes before the checks
 		for range 100 {
 			p.write("b")
 			synctest.Wait()
 		}
-		check("before the election", ", 1 stored,") // whether it is checked depends on when the leader stops responding
+		for range 3 {
+			check("before the election", "101 sent, 101 acknowledged, 1 stored, 1 checked, 100 pending")
+		}
+		followers := slices.DeleteFunc(slices.Clone(s.servers), func(one *brokertest.Server) bool { return one == leader })
+		eachLink(followers, s.cluster.Network.Heal)
 		time.Sleep(8 * time.Second)
 		s.cluster.Network.HealAll()
 		time.Sleep(8 * time.Second)
@@ -137,6 +151,48 @@ func TestALongLossIsCountedWhole(t *testing.T) {
 		p.play("/")
 		s.must(s.cluster.Clear(t.Context()))
 		check("after a clear", "0 sent, 0 acknowledged, 0 stored, 0 checked")
+	})
+}
+
+// A write on a new connection may be a retry, which only its records can show. The console cannot read those of a cut-off leader.
+func TestPendingRecordsMayBeDuplicates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 3, keepForever)
+		check, leader := s.watchCounts(), s.servers[s.leader()-1]
+		p := &rawProducer{stage: s, dial: leader.Dial, address: leader.Address(), name: "shop", acks: 1}
+		p.play("a / b")
+		check("before the failure", "2 sent, 2 acknowledged, 2 stored, 2 checked")
+		eachLink(s.servers, s.cluster.Network.Cut)
+		p.play("c")
+		check("without a majority", "-1 sent, -1 acknowledged, 2 stored, 2 checked, 1 pending")
+		s.cluster.Network.HealAll()
+	})
+}
+
+// Under load, the events are always ahead of the offsets that a State has queried.
+func TestAWriteDuringTheQueriesIsNotPending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		p := &rawProducer{stage: s, dial: s.servers[0].Dial, address: s.servers[0].Address(), name: "shop", acks: 1}
+		mark := explain.MarkCopies(s.ring)
+		page := console.New(console.Config{
+			Client: []kgo.Opt{kgo.SeedBrokers(p.address), kgo.Dialer(p.dial)}, Events: s.ring,
+			Copies: func(ctx context.Context, client *kgo.Client, state *console.State) {
+				p.write("a")
+				synctest.Wait()
+				mark(ctx, client, state)
+			},
+		})
+		defer page.Close()
+		for stored := range int64(3) {
+			time.Sleep(time.Second) // until the cached state expires
+			state, err := page.State(t.Context())
+			s.must(err)
+			if c := state.Topics[len(state.Topics)-1].Partitions[0].Counts; c.Stored != stored || c.Acknowledged != stored || c.Pending != 0 {
+				t.Errorf("got %+v, want %d stored and acknowledged records, and none pending", c, stored)
+			}
+		}
+		p.play("/")
 	})
 }
 

@@ -4,7 +4,7 @@ import { recordsIn } from './losses.js'
 // noCounts are the counts of a partition of which only events have told so far.
 export const noCounts = {
   end: 0, stored: 0, replicated: 0, readable: 0, open: 0, checked: 0, duplicates: 0, repeated: 0, times: 0, lost: 0, unanswered: 0,
-  dropped: 0, sent: 0, acknowledged: 0,
+  pending: 0, dropped: 0, sent: 0, acknowledged: 0,
 }
 
 const sum = (list, of) => list.reduce((n, one) => n + of(one), 0)

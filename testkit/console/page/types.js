@@ -240,6 +240,7 @@
  * @property {number} repeated
  * @property {number} times
  * @property {number} lost
+ * @property {number} pending
  * @property {number} unanswered
  * @property {number} dropped
  * @property {number} sent

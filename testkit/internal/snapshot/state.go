@@ -95,9 +95,10 @@ type Counts struct {
 	Repeated     int64 `json:"repeated"`     // the records that have such duplicates, in any partition
 	Times        int   `json:"times"`        // how often each of those is stored; 0 if that differs among them
 	Lost         int64 `json:"lost"`         // the acknowledged records that are known to be lost
+	Pending      int64 `json:"pending"`      // the acknowledged records from end on, which may still be replicated or lost
 	Unanswered   int64 `json:"unanswered"`   // the stored records for which the client is known to have got no response
 	Dropped      int64 `json:"dropped"`      // the records that are known to have been sent with acks=0, and not stored
-	Sent         int64 `json:"sent"`         // the stored, lost and dropped records, without duplicates; -1 if it is not known
+	Sent         int64 `json:"sent"`         // the stored, pending, lost and dropped records, without duplicates; -1 if it is not known
 	Acknowledged int64 `json:"acknowledged"` // those of them that a broker has acknowledged; -1 if it is not known
 }
 

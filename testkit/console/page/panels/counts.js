@@ -38,6 +38,7 @@ function verdict(view, c) {
   const isComplete = c.isWhole && !c.fresh
   if (c.lost) return `${plural(c.lost, 'acknowledged record')} ${are(c.lost)} lost`
   if (c.uncounted) return 'Long logs are counted only for the present'
+  if (c.pending && !c.duplicates) return `${plural(c.pending, 'acknowledged record')} cannot be read yet`
   if (c.stored === 0 && isComplete) return c.dropped ? 'No record is stored' : 'No records yet'
   if (c.duplicates) return repeated(c)
   if (c.unanswered) return `${plural(c.unanswered, 'record')} ${are(c.unanswered)} stored, but the client got no response`
