@@ -62,13 +62,15 @@ def test_poison_record(kafka):
     assert results(kafka, DEAD) == [b"bad"]
 
 
-def test_crash(kafka, service, tmp_path):
+@pytest.mark.parametrize("moment", ["early", "late"])
+def test_crash(kafka, service, tmp_path, moment):
     rule = f"drop api=Produce topic={OUTPUT} then=hang"
     kafka.fault(rule)
     send_order(kafka, "2")
     kafka.wait_for_hit(rule)
-    with suppress(TimeoutError):
-        kafka.wait_until_idle(timeout=7)  # lets an auto-commit overtake the write
+    if moment == "late":
+        with suppress(TimeoutError):
+            kafka.wait_until_idle(timeout=7)  # lets an auto-commit overtake the write
     service.kill()
     service.wait()
     kafka.clock("2m")  # ends its session and its transaction

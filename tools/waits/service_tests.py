@@ -35,12 +35,14 @@ TRANSACTION = "error api=TxnOffsetCommit topic=orders code=ILLEGAL_GENERATION"
 BILLED_TWICE = re.escape("assert [b'1', b'2', b'2'] == [b'1', b'2']")
 NOT_BILLED = re.escape("assert [b'1'] == [b'1', b'2']")
 LOST_IN_CRASH = re.escape("assert [b'1', b'3'] == [b'1', b'2', b'3']")
+TWICE_IN_CRASH = re.escape("assert [b'1', b'2', b'2', b'3'] == [b'1', b'2', b'3']")
 POISON_BILLED = re.escape("assert [b'1', b'2', b'bad'] == [b'1', b'2']")
 STOPPED = r"TimeoutError: .*\bbilling\b"
 
 # What each test's id contains.
 LOST, REJECTED, REDELIVERY = "lose-response", "INVALID_RECORD", "OffsetCommit"
-POISON, CRASH = "test_poison_record", "test_crash"
+POISON = "test_poison_record"
+EARLY_CRASH, LATE_CRASH = "test_crash[early]", "test_crash[late]"
 
 
 @dataclass
@@ -67,7 +69,11 @@ def services(args: argparse.Namespace) -> list[Service]:
         Service(
             "kafka-go",
             [go, "outbox"],
-            {REJECTED: NOT_BILLED, CRASH: LOST_IN_CRASH},
+            {
+                REJECTED: NOT_BILLED,
+                EARLY_CRASH: LOST_IN_CRASH,
+                LATE_CRASH: LOST_IN_CRASH,
+            },
             {"QUIET_MS": 5000},
         ),
         Service(
@@ -80,7 +86,7 @@ def services(args: argparse.Namespace) -> list[Service]:
         Service(
             "aiokafka",
             [python, str(sources / "auto_commit.py")],
-            {REDELIVERY: BILLED_TWICE},
+            {REDELIVERY: BILLED_TWICE, EARLY_CRASH: TWICE_IN_CRASH},
         ),
         Service(
             "kafkajs", [*node, str(sources / "retry-loop.js")], {LOST: BILLED_TWICE}
@@ -210,7 +216,7 @@ def arguments() -> argparse.Namespace:
         "--only",
         default="",
         help="a regular expression for tests, which have names such as "
-        "'spring faulty: test_crash'",
+        "'spring faulty: test_crash[late]'",
     )
     return parser.parse_args()
 

@@ -72,12 +72,12 @@ ONCELOG_STRICT=1 pytest -q -W error race.py
 snippet python 'The tests' service-tests.md | diff - "$examples/test_service.py"
 cp "$examples/service.py" .
 variant test_service.py 's/^QUIET_MS = .*/QUIET_MS = 100/'
-pytest -q -W error -n 5 test_service.py
+pytest -q -W error -n 6 test_service.py
 variant service.py 's/receipt-\{order\[.id.\]\}/receipt-{time.time()}/'
 fails "assert \[b'1', b'2', b'2'\]" pytest test_service.py -k OffsetCommit
 variant service.py 's/"enable.auto.commit": False/"auto.commit.interval.ms": 500/'
 variant test_service.py 's/^QUIET_MS = .*/QUIET_MS = 100/; s/timeout=7/timeout=2/'
-fails "assert \[b'1', b'3'\]" pytest test_service.py -k crash
+fails "assert \[b'1', b'3'\]" pytest test_service.py -k 'crash and late'
 
 differs="assert \[b'paid order"
 variant billing.py 's/^    producer.send.*/&\n&/' # duplicates
