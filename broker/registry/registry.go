@@ -13,6 +13,7 @@ package registry
 //
 // large.go limits the memory for bodies and responses. highest_ids.go keeps the ids of deleted schemas from being reused.
 // events.go reports refusals and registrations, for the account of a failed test. rules.go warns of dropped rule sets.
+// excerpt.go selects the records that an export of some topics needs.
 //
 // Package schema implements Avro, JSON Schema and Protobuf. Package store shares the topic among registries.
 
