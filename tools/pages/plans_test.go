@@ -170,7 +170,7 @@ func TestADeletionListsItsTopicAndSparesALaterOne(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", "orders:1")
 	store(t, b, kgo.StringRecord("a"), kgo.StringRecord("b"))
-	printed(t, b, "group", "seek", "billing", "orders")
+	printed(t, b, "group", "seek", "billing", "orders", "--to", "start")
 	tb := open(t, browse(t), b.Console+"/#view=records&topic=orders", looks[2])
 	for _, press := range [][2]string{{"Delete", "Delete the topic"}, {"Empty", "Delete all records"}} {
 		tb.press(t, press[0])
@@ -196,7 +196,7 @@ func TestTheRecordsDoNotOutliveTheirRunOrTopic(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", "orders:1", "--topic", "refunds:1")
 	store(t, b, kgo.KeyStringRecord("k", "a"), &kgo.Record{Topic: "refunds", Key: []byte("k")})
-	printed(t, b, "group", "seek", "billing", "orders")
+	printed(t, b, "group", "seek", "billing", "orders", "--to", "start")
 	tb := open(t, browse(t), b.Console+"/#view=records&group=billing&record=orders:0@0", looks[2])
 	tb.untilText(t, ".same-key", "refunds")
 	tb.untilText(t, "#middle .facts", "Committed")
@@ -291,7 +291,7 @@ func TestAMoveShowsNoFailedRequest(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
 	store(t, b, kgo.StringRecord("a"))
-	printed(t, b, "group", "seek", "billing", topic)
+	printed(t, b, "group", "seek", "billing", topic, "--to", "start")
 	tb.untilText(t, "#wire", "OffsetCommit")
 	if eval[bool](t, tb, `document.getElementById('wire').textContent.includes('GROUP_ID_NOT_FOUND')`) {
 		t.Error("the requests have the error GROUP_ID_NOT_FOUND")

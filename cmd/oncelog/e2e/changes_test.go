@@ -163,7 +163,7 @@ func TestThePageCopiesOnlyTheChosenCommittedRecords(t *testing.T) {
 		fmt.Fprintln(&lines, "order", i)
 	}
 	c.run(lines.String(), "produce", "orders")
-	c.run("", "group", "seek", "billing", "orders")
+	c.run("", "group", "seek", "billing", "orders", "--to", "start")
 	c.call("POST /api/records", `{"topic": "orders", "value": "aborted", "transaction": "abort"}`, 200, `"offset":3000`)
 	c.call("POST /api/records", `{"topic": "orders", "value": "open", "transaction": "open"}`, 200, `"offset":3002`)
 	copied := c.copy("orders", 2999, 1, 3, 3, 3000, 3001, 3002, 9000)

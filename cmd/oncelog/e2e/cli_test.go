@@ -448,7 +448,7 @@ func TestRefusalsNameWhatWasAskedFor(t *testing.T) {
 		{"topic delete none", none},
 		{"topic config none", none},
 		{"consume none -e", none},
-		{"group seek readers none", none},
+		{"group seek readers none --to start", none},
 		{"txn find-hanging none", none},
 		{"txn producers orders:9", "oncelog: DescribeProducers: " + unknown},
 	} {

@@ -64,15 +64,15 @@ func TestSeekShowsOldAndNewOffsets(t *testing.T) {
 		t.Helper()
 		c.says(code, want, append([]string{"group", "seek", "billing", "orders"}, flags...)...)
 	}
-	seek(cli.ExitOK, "group billing is new", "-p", "1")
+	seek(cli.ExitOK, "group billing is new", "-p", "1", "--to", "start")
 	seek(cli.ExitOK, "orders-0: none -> 1\norders-1: 0 -> 1 (skips 1)\n", "--to", "1h ago")
 	now := time.Now().Unix()
 	for _, number := range []int64{now, now * 1000} {
 		seek(cli.ExitUsage, fmt.Sprintf("write @%d for the time", now*1000), "--to", fmt.Sprint(number))
 	}
-	seek(cli.ExitFailed, "has no partition 2", "-p", "0,2")
+	seek(cli.ExitFailed, "has no partition 2", "-p", "0,2", "--to", "start")
 	seek(cli.ExitOK, "orders-0: 1 -> 2", "-p", "0", "--to", "9999999999999")
-	seek(cli.ExitOK, "orders-0: 2 -> 0\norders-1: 1 -> 0\n")
+	seek(cli.ExitOK, "orders-0: 2 -> 0\norders-1: 1 -> 0\n", "--to", "start")
 	seek(cli.ExitOK, "orders-0: 0 -> 2 (skips 2)\norders-1: 0 -> 2 (skips 2)\n", "--to", "latest")
 	for _, signed := range []string{"-10", "-2", "-1", "-0", "+0", "+1"} {
 		seek(cli.ExitUsage, "--to cannot be a number with a sign, such as "+signed, "--to", signed)
@@ -82,7 +82,7 @@ func TestSeekShowsOldAndNewOffsets(t *testing.T) {
 
 	c.run("", "consume", "orders", "--share", "packers", "-o", "start", "-n", "4")
 	c.run("", "group", "seek", "packers", "orders", "--to", "1")
-	c.says(cli.ExitOK, "orders-1: 1 -> 0\n", "group", "seek", "packers", "orders", "-p", "1")
+	c.says(cli.ExitOK, "orders-1: 1 -> 0\n", "group", "seek", "packers", "orders", "-p", "1", "--to", "start")
 }
 
 func TestProduceKnowsNoOffsetWithoutAcknowledgement(t *testing.T) {
@@ -100,49 +100,13 @@ func TestProduceKnowsNoOffsetWithoutAcknowledgement(t *testing.T) {
 	}
 }
 
-func TestProduceWarnsOfAPartitionFromAnotherTopic(t *testing.T) {
-	t.Parallel()
-	c := newChanger(t, "--topic", "orders:3")
-	produce := func(fields string, flags ...string) (partition, warnings string) {
-		t.Helper()
-		twice := strings.Repeat(`{"value": "v", `+fields+"}\n", 2)
-		code, out, errOut := execute(t, twice, append([]string{"produce", "orders", "--input", "json", "-b", c.Bootstrap}, flags...)...)
-		if code != cli.ExitOK {
-			t.Fatalf("%s: exit %d, %s", fields, code, errOut)
-		}
-		return strings.Fields(out)[1], errOut
-	}
-	const deadLetter = `"topic": "orders.dlq", "key": "anna"`
-	byKey, warnings := produce(deadLetter)
-	if warnings != "" {
-		t.Errorf("without a partition: %s", warnings)
-	}
-	for _, p := range []string{"0", "1", "2"} {
-		for fields, mustWarn := range map[string]bool{
-			deadLetter:                         p != byKey,
-			`"topic": "orders.dlq"`:            false,
-			`"topic": "orders", "key": "anna"`: false,
-			`"key": "anna"`:                    false,
-		} {
-			got, warnings := produce(fields + `, "partition": ` + p)
-			hasWarnedOnce := strings.Count(warnings, "puts its key into partition "+byKey+" of orders") == 1
-			if got != p || mustWarn && !hasWarnedOnce || !mustWarn && warnings != "" {
-				t.Errorf("%s from partition %s went to %s, with %q; want a warning: %t", fields, p, got, warnings, mustWarn)
-			}
-		}
-		if got, warnings := produce(deadLetter, "-p", p); got != p || warnings != "" {
-			t.Errorf("with -p %s: partition %s, %q", p, got, warnings)
-		}
-	}
-}
-
 func TestGroupListHasTheLagOfThePage(t *testing.T) {
 	t.Parallel()
 	c := withOldAndNew(t)
 	c.run("aborted", "produce", "orders", "-p", "0", "--txn", "t", "--abort")
 	c.run("last", "produce", "orders", "-p", "0")
 	c.stored("orders", 5) // the marker has been written
-	c.run("", "group", "seek", "billing", "orders", "-p", "0")
+	c.run("", "group", "seek", "billing", "orders", "-p", "0", "--to", "start")
 	if got := c.run("", "group", "list", "--lag"); !strings.HasSuffix(got, " 3+\n") {
 		t.Errorf("three records follow the commit, and a partition has no commit:\n%s", got)
 	}

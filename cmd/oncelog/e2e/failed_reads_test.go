@@ -33,7 +33,8 @@ func (c changer) withEachError(line, api, code string, check func(rule string, e
 func TestAFailedReadIsNoEmptyResult(t *testing.T) {
 	t.Parallel()
 	setup := changingCommand{line: "orders", dev: aclsWithoutLogin, before: []string{
-		"produce orders", "group seek billing orders", "produce orders --txn pay --hang", "user create bob", "acl add bob read topic:orders",
+		"produce orders", "group seek billing orders --to start", "produce orders --txn pay --hang", "user create bob",
+		"acl add bob read topic:orders",
 	}}
 	for line, apis := range sweep.Map("cluster status", map[string]string{
 		"topic list":            "Metadata",
@@ -148,7 +149,7 @@ func TestACommandNamesTheMissingResponse(t *testing.T) {
 	} {
 		t.Run(c.line, func(t *testing.T) {
 			t.Parallel()
-			dev := changingCommand{before: []string{"group seek billing orders", "user create bob"}}.startFor(t)
+			dev := changingCommand{before: []string{"group seek billing orders --to start", "user create bob"}}.startFor(t)
 			dev.fault("add lose-response times=all " + c.rule)
 			exit, _, errOut := execute(t, "secret\n", append(strings.Fields(c.line), "-b", dev.Bootstrap, "--timeout", "5s")...)
 			if want := "did not respond to " + c.want; exit != c.exit || !strings.Contains(errOut, want) || strings.Contains(errOut, "SASL") {

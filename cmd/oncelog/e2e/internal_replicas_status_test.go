@@ -14,7 +14,7 @@ import (
 func TestClusterStatusPlansTheMissingReplicasOfAnInternalTopic(t *testing.T) {
 	t.Parallel()
 	dev := newChanger(t, "--brokers", "3", "--topic", "orders:1", "--set", "offsets.topic.num.partitions=1")
-	dev.run("", "group", "seek", "billing", "orders")
+	dev.run("", "group", "seek", "billing", "orders", "--to", "start")
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(dev.Bootstrap, ",")...))
 	if err != nil {
 		t.Fatal(err)

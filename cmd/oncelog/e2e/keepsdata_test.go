@@ -16,7 +16,7 @@ func TestTrimNeedsAnOffset(t *testing.T) {
 	c := withOldAndNew(t)
 	wantExit(t, cli.ExitUsage, "--before -1", "topic", "trim", "orders", "-b", c.Bootstrap)
 	for _, step := range []struct{ before, left string }{{"0", "old0 new0 "}, {"1", "new0 "}, {"-1", ""}} {
-		c.run("", "topic", "trim", "orders", "--before", step.before)
+		c.run("", "topic", "trim", "orders", "-p", "0", "--before", step.before)
 		if left := c.run("", "consume", "orders", "-p", "0", "-e", "-f", "%v "); left != step.left {
 			t.Errorf("--before %s has left %q, want %q", step.before, left, step.left)
 		}

@@ -36,7 +36,7 @@ var changingCommands = []changingCommand{
 	{line: "topic config orders --set retention.ms=5000", api: "IncrementalAlterConfigs", prints: `\nretention.ms +5000 `},
 	{line: "topic trim orders --before 1", api: "DeleteRecords", before: []string{"produce orders"}, prints: `orders +0 +1`},
 	{line: "group seek billing orders --to end", api: "OffsetCommit", before: []string{"produce orders"}, prints: `orders`},
-	{line: "group delete billing", api: "DeleteGroups", before: []string{"group seek billing orders"}, prints: `DELETED\nbilling`,
+	{line: "group delete billing", api: "DeleteGroups", before: []string{"group seek billing orders --to start"}, prints: `DELETED\nbilling`,
 		again: "GROUP_ID_NOT_FOUND"},
 	{line: "acl add bob read topic:orders", api: "CreateAcls", dev: aclsWithoutLogin, prints: `bob +allow +read`},
 	{line: "acl remove bob read,write topic:orders", api: "DeleteAcls", dev: aclsWithoutLogin,

@@ -203,7 +203,8 @@ func TestConsumedObjectsAreProducedAgain(t *testing.T) {
 	}
 	copied := strings.Join(in, "\n")
 	for _, topic := range []string{"a", "b"} {
-		if code, _, errOut := execute(t, copied, "produce", topic, "--input", "json", "-b", p.Bootstrap); code != cli.ExitOK {
+		code, _, errOut := execute(t, copied, "produce", topic, "--input", "json", "--keep-partitions", "-b", p.Bootstrap)
+		if code != cli.ExitOK {
 			t.Fatalf("exit %d, %s", code, errOut)
 		}
 		_, copied, _ = execute(t, "", "consume", topic, "-e", "-o", "json", "-b", p.Bootstrap)

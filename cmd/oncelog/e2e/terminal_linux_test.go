@@ -70,7 +70,7 @@ func TestATerminalGetsTheTokenOfTheConsole(t *testing.T) {
 func TestGroupListHasTheLagOnATerminal(t *testing.T) {
 	t.Parallel()
 	c := withOldAndNew(t)
-	c.run("", "group", "seek", "billing", "orders")
+	c.run("", "group", "seek", "billing", "orders", "--to", "start")
 	if code, screen := c.onTerminal("group", "list"); code != cli.ExitOK || !strings.HasSuffix(screen, " 4\r\n") {
 		t.Errorf("exit %d, %q", code, screen)
 	}

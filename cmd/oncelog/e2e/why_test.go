@@ -13,7 +13,7 @@ func TestWhyARecordWasRefused(t *testing.T) {
 	if code, _, _ := execute(t, strings.Repeat("a", 2000), "produce", "orders", "-b", p.Bootstrap); code != cli.ExitFailed {
 		t.Fatalf("produce: exit %d", code)
 	}
-	if code, _, errOut := execute(t, "", "group", "seek", "billing", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
+	if code, _, errOut := execute(t, "", "group", "seek", "billing", "orders", "--to", "start", "-b", p.Bootstrap); code != cli.ExitOK {
 		t.Fatalf("group seek: exit %d, %s", code, errOut)
 	}
 	silent := start(t, "dev", "--port", "0", "--headless")
@@ -128,7 +128,7 @@ func TestCommandsNameTheTransactionThatAGroupWaitsFor(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	const waits = "Group billing waits in orders-0, if it uses read_committed, for transaction job"
 	for _, step := range []struct{ args, want string }{
-		{"group seek billing orders", ""},
+		{"group seek billing orders --to start", ""},
 		{"produce orders --txn job --hang", ""},
 		{"group describe billing", waits},
 		{"why group:billing", waits},

@@ -49,15 +49,23 @@ func faultCommand(a *cli.App, cmd *cobra.Command, act func(nodes []int32) local.
 			}
 			nodes = append(nodes, int32(n))
 		}
-		if dir == "" && (cmd.Flags().Changed("brokers") || len(cli.DefaultBrokers()) > 0) {
-			var err error
-			if dir, err = dirOfBrokers(a.Client.Brokers); err != nil {
-				return err
-			}
+		if err := cli.CheckNotEmpty(cmd, "dir"); err != nil {
+			return err
 		}
-		return applyAct(cmd.Context(), a, dir, act(nodes))
+		if dir != "" {
+			return applyAct(cmd.Context(), a, dir, act(nodes))
+		}
+		addresses, err := a.Client.Addresses()
+		if err != nil {
+			return err
+		}
+		found, err := dirOfBrokers(addresses)
+		if err != nil {
+			return err
+		}
+		return applyAct(cmd.Context(), a, found, act(nodes))
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "directory of the cluster's data (default: the running cluster with a temporary directory)")
+	cmd.Flags().StringVar(&dir, "dir", "", "directory of the cluster's data (default: the temporary one of the cluster at -b)")
 	return cmd
 }
 
@@ -132,6 +140,7 @@ func dirOfBrokers(addresses []string) (dir string, err error) {
 			}
 		}
 	}
-	return "", cli.Usage("found no cluster at %s whose brokers can be killed or paused; if it has --log-dirs, pass that directory with --dir",
-		strings.Join(addresses, ","))
+	return "", cli.Usage("found no cluster at %s whose brokers can be killed or paused. "+
+		"Start one with oncelog dev --brokers 3, and --faults or --processes. "+
+		"If yours has another address, pass that with -b; if it has --log-dirs, pass that directory with --dir", strings.Join(addresses, ","))
 }

@@ -3,6 +3,7 @@
 //
 //	topic.go               oncelog topic
 //	topic_describe.go      topic describe
+//	topic_trim.go          topic trim
 //	group.go               oncelog group, with describe and delete
 //	group_list.go          group list
 //	group_members.go       group members

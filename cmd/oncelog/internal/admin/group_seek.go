@@ -37,15 +37,20 @@ func groupSeek(a *cli.App) *cobra.Command {
 		Long: "Move a group without members to other offsets. stderr shows the old and the new offsets.\n\n" +
 			"A time is written as " + times.Examples + ".",
 		Example: "  oncelog group seek billing orders --to '1h ago'\n  oncelog group seek billing orders -p 2 --to 8",
-		RunE: a.RunWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
-			target, err := f.offsets(ctx, admin, args[1])
-			if err != nil {
-				return err
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("to") {
+				return cli.Usage("--to is missing; write --to start to read all records again, or end, a time or an offset")
 			}
-			return seek(ctx, a, admin, args[0], target)
-		}),
+			return a.Admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error {
+				target, err := f.offsets(ctx, admin, args[1])
+				if err != nil {
+					return err
+				}
+				return seek(ctx, a, admin, args[0], target)
+			}, cli.ForChanges())
+		},
 	}
-	cmd.Flags().StringVar(&f.to, "to", "start", "start (earliest), end (latest), a time or an offset; limited to offsets that exist")
+	cmd.Flags().StringVar(&f.to, "to", "", "start (earliest), end (latest), a time or an offset; limited to offsets that exist (required)")
 	cmd.Flags().Int32SliceVarP(&f.partitions, "partition", "p", nil, "move only this partition; can be repeated")
 	return cmd
 }

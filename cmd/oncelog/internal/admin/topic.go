@@ -242,38 +242,3 @@ func topicAddPartitions(a *cli.App) *cobra.Command {
 	}
 	return cmd
 }
-
-func topicTrim(a *cli.App) *cobra.Command {
-	var partition int32
-	var before int64
-	cmd := &cobra.Command{
-		Use: "trim TOPIC", Short: "Delete the records before an offset",
-		RunE: a.RunWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
-			var to kadm.Offsets
-			to.Add(kadm.Offset{Topic: args[0], Partition: partition, At: before})
-			results, err := admin.DeleteRecords(ctx, to)
-			if err != nil {
-				return err
-			}
-			result, ok := results.Lookup(args[0], partition)
-			if !ok {
-				result.Err = errNoResult
-			}
-			if result.Err != nil {
-				return cli.Failed(cli.ExitFailed, "trim %s-%d: %w", args[0], partition, result.Err)
-			}
-			return a.Print(map[string]any{"topic": args[0], "partition": partition, "log_start_offset": result.LowWatermark},
-				[]string{"TOPIC", "PARTITION", "START"}, [][]string{cli.Cells(args[0], partition, result.LowWatermark)})
-		}),
-	}
-	trim := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if !cmd.Flags().Changed("before") {
-			return cli.Usage("--before is missing; write --before OFFSET, or --before -1 to delete all records of %s-%d", args[0], partition)
-		}
-		return trim(cmd, args)
-	}
-	cmd.Flags().Int32VarP(&partition, "partition", "p", 0, "the partition")
-	cmd.Flags().Int64Var(&before, "before", 0, "the new log start offset; -1 for the high watermark (required)")
-	return cmd
-}

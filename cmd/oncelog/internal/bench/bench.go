@@ -52,7 +52,7 @@ type run struct {
 	clients  []*kgo.Client // closed when the load ends
 	senders  []*sender
 	own      bool            // the run created the topic and deletes it
-	begin    map[int32]int64 // end offsets before the run; 0 if absent
+	begin    map[int32]int64 // end offsets before the run, or start offsets if it only reads; 0 if absent
 	sources  sources
 	stopping atomic.Bool
 	report   Report
@@ -79,7 +79,11 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		return Report{}, err
 	}
 	defer context.AfterFunc(ctx, func() { r.stopping.Store(true) })()
-	if err := r.createTopic(ctx); err != nil {
+	prepare := r.createTopic
+	if o.Kind == Consume && r.s.Records == 0 {
+		prepare = r.findRecords
+	}
+	if err := prepare(ctx); err != nil {
 		return Report{}, errors.Join(err, r.removeTopic(ctx))
 	}
 	r.format = newValueFormat(r.id, r.s.Size)
@@ -211,7 +215,12 @@ func (r *run) createTopic(ctx context.Context) error {
 	if !exists {
 		return fmt.Errorf("create topic %s: %w", r.s.Topic, err)
 	}
-	meta, err := r.admin.Metadata(bounded, r.s.Topic)
+	return r.describeTopic(bounded)
+}
+
+// describeTopic records the partition count and the end offsets of the topic that the settings name.
+func (r *run) describeTopic(ctx context.Context) error {
+	meta, err := r.admin.Metadata(ctx, r.s.Topic)
 	if err == nil {
 		err = meta.Topics[r.s.Topic].Err
 	}
@@ -219,7 +228,26 @@ func (r *run) createTopic(ctx context.Context) error {
 		return fmt.Errorf("ask for topic %s: %w", r.s.Topic, err)
 	}
 	r.s.Partitions = int32(len(meta.Topics[r.s.Topic].Partitions))
-	r.begin, err = r.offsets(bounded, r.admin.ListEndOffsets)
+	r.begin, err = r.offsets(ctx, r.admin.ListEndOffsets)
+	return err
+}
+
+// findRecords prepares a run that only reads the topic of the settings, from its start. It fails if there are no records.
+func (r *run) findRecords(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	err := r.describeTopic(ctx)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return fmt.Errorf("topic %s does not exist; to create and fill it, pass --records N", r.s.Topic)
+	}
+	if err != nil {
+		return err
+	}
+	ends := r.begin
+	r.begin, err = r.offsets(ctx, r.admin.ListStartOffsets)
+	if err == nil && maps.Equal(r.begin, ends) {
+		return fmt.Errorf("topic %s has no records; to write some first, pass --records N", r.s.Topic)
+	}
 	return err
 }
 

@@ -66,8 +66,6 @@ func (r *run) consume(ctx context.Context) error {
 	var err error
 	if r.s.Records > 0 {
 		err = r.fillTopic(ctx)
-	} else {
-		r.begin, err = r.offsets(ctx, r.admin.ListStartOffsets)
 	}
 	if err != nil || r.stopping.Load() {
 		return err

@@ -13,7 +13,7 @@ type Kind string
 const (
 	// Produce measures writing, from the time a record is due to its acknowledgment.
 	Produce Kind = "produce"
-	// Consume measures reading records that the run has written before.
+	// Consume measures reading records that the run has written before or, if Records is 0, those that its topic has.
 	Consume Kind = "consume"
 	// EndToEnd measures from the time a record is due until it is read.
 	EndToEnd Kind = "e2e"

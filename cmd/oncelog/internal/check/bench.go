@@ -33,9 +33,9 @@ the figures up to then.`,
 	},
 		benchRun(a, bench.Produce, "Measure writing, from the time a record is due to its response",
 			"  oncelog bench produce --duration 30s --size 1024 --acks all\n  oncelog bench produce --rate 5000 --partitions 1 -o json > before.json"),
-		benchRun(a, bench.Consume, "Measure reading of records that the run writes first",
+		benchRun(a, bench.Consume, "Measure reading of a topic, or of records that are written first",
 			"  oncelog bench consume --records 1000000 --consumers 2\n  oncelog bench consume --duration 30s\n"+
-				"  oncelog bench consume --topic orders --records 0"),
+				"  oncelog bench consume --topic orders"),
 		benchRun(a, bench.EndToEnd, "Measure from the time a record is due to its being read",
 			"  oncelog bench e2e --rate 1000 --duration 1m"),
 		benchRun(a, bench.Txn, "Measure transactions: commits, latency, time until visible",
@@ -51,6 +51,9 @@ func benchRun(a *cli.App, kind bench.Kind, short, example string) *cobra.Command
 			// --records alone ends the run; the duration applies too only if both flags were given.
 			if cmd.Flags().Changed("records") && !cmd.Flags().Changed("duration") {
 				s.Duration = 0
+			}
+			if kind == bench.Consume && s.Topic != "" && !cmd.Flags().Changed("records") {
+				s.Records = 0
 			}
 			return runBench(cmd.Context(), a, kind, s)
 		},
@@ -72,7 +75,7 @@ func benchRun(a *cli.App, kind bench.Kind, short, example string) *cobra.Command
 	records, rate := "records to write, the warm-up's too; 0 ends with --duration", "records a second of all producers; 0 is as fast as possible"
 	switch kind {
 	case bench.Consume:
-		records = "records to write first, and to read; 0 reads what --topic holds"
+		records = "records to write first, and to read; with --topic and without this flag, the run writes none, and reads what the topic holds"
 	case bench.Txn:
 		records, rate = "transactions to make; 0 ends with --duration", "transactions a second of all producers; 0 is as fast as possible"
 		f.IntVar(&s.TransactionSize, "transaction-size", s.TransactionSize, "records of a transaction")

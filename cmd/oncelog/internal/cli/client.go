@@ -160,6 +160,12 @@ func (c *ClientFlags) readFile() (*auth.Client, error) {
 	return configured, nil
 }
 
+// Addresses returns the bootstrap brokers, which the --command-config file may name.
+func (c *ClientFlags) Addresses() ([]string, error) {
+	_, err := c.readFile()
+	return c.Brokers, err
+}
+
 // UseFile has the effect of --command-config with the named file, and returns the file's properties. The name may be empty.
 func (c *ClientFlags) UseFile(name string) (map[string]string, error) {
 	if c.file = name; name == "" {

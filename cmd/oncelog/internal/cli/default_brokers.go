@@ -55,11 +55,14 @@ func applyDefaultBrokers(cmd *cobra.Command) error {
 	return nil
 }
 
-// trimBrokers removes the names of listeners from the addresses in the flag -b of cmd.
+// trimBrokers removes the names of listeners from the addresses in the flag -b of cmd. It returns an error for an empty one.
 func trimBrokers(cmd *cobra.Command) error {
 	flag := cmd.Flags().ShorthandLookup("b")
 	if flag == nil {
 		return nil
+	}
+	if err := CheckNotEmpty(cmd, flag.Name); err != nil {
+		return err
 	}
 	if list, ok := flag.Value.(pflag.SliceValue); ok {
 		return list.Replace(withoutListenerNames(list.GetSlice()))

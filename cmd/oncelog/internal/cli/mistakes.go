@@ -52,7 +52,7 @@ var argumentHints = map[string]string{
 	"oncelog find":       "write oncelog find 'TEXT' --topic TOPIC",
 	"oncelog produce":    "write echo VALUE | oncelog produce TOPIC",
 	"oncelog group seek": "write oncelog group seek GROUP TOPIC --to OFFSET",
-	"oncelog topic trim": "write oncelog topic trim TOPIC --before OFFSET",
+	"oncelog topic trim": "write oncelog topic trim TOPIC -p PARTITION --before OFFSET",
 }
 
 // tooManyArguments returns the error for a command that got extra arguments beyond those called names.
@@ -63,6 +63,22 @@ func tooManyArguments(cmd *cobra.Command, names []string, extra int) error {
 	}
 	hint := cmp.Or(argumentHints[path], "see "+path+" --help")
 	return Usage("%s too many: %s takes only %s; %s", count, path, strings.Join(names, " and "), hint)
+}
+
+// CheckNotEmpty returns an error if one of the named flags of cmd was given an empty value, as by a shell variable that is
+// not set. The command would otherwise fall back to its default, such as all topics or another broker.
+func CheckNotEmpty(cmd *cobra.Command, names ...string) error {
+	for _, name := range names {
+		flag := cmd.Flags().Lookup(name)
+		values := []string{flag.Value.String()}
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		if flag.Changed && (len(values) == 0 || slices.Contains(values, "")) {
+			return Usage("--%s must not be empty", name)
+		}
+	}
+	return nil
 }
 
 // CheckPartitionsExist returns an error if a topic with count partitions lacks one of those that the user has chosen.

@@ -9,10 +9,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
 )
 
 // SendAct sends act to the control endpoint of the oncelog dev process that file describes, and returns the resulting
@@ -48,33 +46,16 @@ func SendAct(ctx context.Context, file local.Control, act local.Act) (now local.
 	return now, err
 }
 
-// ReadClusterFile reads the control file of the dev cluster in dir. If dir is empty, it looks in the temporary
-// directories, where exactly one cluster must be running.
+// ReadClusterFile reads the control file of the dev cluster in dir.
 func ReadClusterFile(dir string) (f local.Control, err error) {
-	found := []string{filepath.Join(dir, local.ControlFile)}
-	if dir == "" {
-		if found, err = tempdir.Glob(tempdir.DevPrefix + "*/" + local.ControlFile); err != nil {
-			return f, err
-		}
-	}
-	switch {
-	case len(found) == 0:
-		return f, Usage("found no running cluster whose brokers can be killed or paused. " +
-			"Start one with oncelog dev --brokers 3, and --faults or --processes, or pass the directory of its data with --dir")
-	case len(found) > 1:
-		var dirs []string
-		for _, file := range found {
-			dirs = append(dirs, filepath.Dir(file))
-		}
-		return f, Usage("several clusters are running; choose one with --dir: %s", strings.Join(dirs, " "))
-	}
-	text, err := os.ReadFile(found[0])
+	name := filepath.Join(dir, local.ControlFile)
+	text, err := os.ReadFile(name)
 	if err != nil {
 		return f, Usage("--dir is not the directory of a running cluster whose brokers can be killed or paused: "+
 			"oncelog dev needs --faults or --processes for that: %w", err)
 	}
 	if err := json.Unmarshal(text, &f); err != nil {
-		return f, fmt.Errorf("%s: %w", found[0], err)
+		return f, fmt.Errorf("%s: %w", name, err)
 	}
 	return f, nil
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 )
 
 // The settings of a group, and that of a topic.
@@ -28,7 +30,7 @@ const (
 
 // TopicOf returns the dead-letter topic of a group, or "" if it has none.
 func TopicOf(ctx context.Context, client *kgo.Client, group string) (string, error) {
-	found, err := settings(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, TopicName)
+	found, err := clients.Settings(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, TopicName)
 	if err != nil {
 		return "", fmt.Errorf("read the settings of group %s: %w", group, err)
 	}
@@ -48,7 +50,7 @@ func Obstacle(ctx context.Context, client *kgo.Client, group, topic string) (str
 	if prefix := broker[namePrefix]; !strings.HasPrefix(topic, prefix) {
 		return fmt.Sprintf("it gets no records, because its name does not begin with %q", prefix), nil
 	}
-	own, err := settings(ctx, client, kmsg.ConfigResourceTypeTopic, topic, Enable, "cleanup.policy")
+	own, err := clients.Settings(ctx, client, kmsg.ConfigResourceTypeTopic, topic, Enable, "cleanup.policy")
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition) && broker[autoCreate] == "true":
 		return "", nil
@@ -61,7 +63,7 @@ func Obstacle(ctx context.Context, client *kgo.Client, group, topic string) (str
 	case !strings.Contains(own["cleanup.policy"], "compact"):
 		return "", nil
 	}
-	copies, err := settings(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, CopyRecord)
+	copies, err := clients.Settings(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, CopyRecord)
 	if copies[CopyRecord] != "true" {
 		return "it is compacted, so it gets no records without " + CopyRecord + "=true", err
 	}
@@ -90,33 +92,10 @@ func isSupported(ctx context.Context, client *kgo.Client) (bool, error) {
 func brokerSettings(ctx context.Context, client *kgo.Client) (found map[string]string, err error) {
 	metadata, err := kadm.NewClient(client).BrokerMetadata(ctx)
 	for _, b := range metadata.Brokers {
-		if found, err = settings(ctx, client, kmsg.ConfigResourceTypeBroker, fmt.Sprint(b.NodeID), namePrefix, autoCreate); err == nil {
+		found, err = clients.Settings(ctx, client, kmsg.ConfigResourceTypeBroker, fmt.Sprint(b.NodeID), namePrefix, autoCreate)
+		if err == nil {
 			break
 		}
 	}
 	return found, err
-}
-
-// settings returns the values of the named settings of a resource, from DescribeConfigs. Settings without a value are omitted.
-func settings(
-	ctx context.Context, client *kgo.Client, kind kmsg.ConfigResourceType, resource string, names ...string,
-) (map[string]string, error) {
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: resource, ConfigNames: names}}
-	response, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return nil, err
-	}
-	found := map[string]string{}
-	for _, r := range response.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return nil, err
-		}
-		for _, c := range r.Configs {
-			if c.Value != nil {
-				found[c.Name] = *c.Value
-			}
-		}
-	}
-	return found, nil
 }

@@ -51,7 +51,7 @@ With --exit-at-end too, the command reads to the end, commits and leaves the gro
 
 With --share, the command is a worker of a share group: it accepts records once they are
 printed. The group decides which records it gets. --offset start or end changes where a
-new group begins, by default at the end.
+new group begins, by default at the end. It cannot change that for a group that exists.
 
 Without --group, the default of --timeout applies only to the start: the command then outlasts
 any outage of its brokers, unless you pass --timeout.

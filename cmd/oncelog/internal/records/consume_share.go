@@ -2,13 +2,19 @@ package records
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/shareconsumer"
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/internal/sharegroup"
@@ -88,15 +94,40 @@ func (f *consumeFlags) pollShared(ctx context.Context, a *cli.App, worker *share
 }
 
 // placeShareGroup sets the share group's offset reset policy, which applies to partitions that are new to the group,
-// from --offset. It does nothing if the flag was not given.
+// from --offset. It does nothing if the flag was not given, and fails if the group exists with another policy.
 func placeShareGroup(ctx context.Context, a *cli.App, f *consumeFlags) error {
 	if f.offset == "" {
 		return nil
 	}
 	reset := map[string]string{"start": "earliest", "end": "latest"}[f.offset]
 	return a.Connected(ctx, func(ctx context.Context, client *kgo.Client) error {
+		if err := a.Retry(ctx, func() error { return checkReset(ctx, client, f.share, reset) }); err != nil {
+			return err
+		}
 		return sharegroup.Configure(ctx, client, f.share, map[string]string{sharegroup.OffsetReset: reset})
 	})
+}
+
+// checkReset returns an error if a share group exists, and has another offset reset policy than reset. A change would
+// also decide where its other workers begin in a new topic or partition.
+func checkReset(ctx context.Context, client *kgo.Client, group, reset string) error {
+	settings, err := clients.Settings(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, sharegroup.OffsetReset)
+	if err != nil {
+		return fmt.Errorf("read the settings of group %s: %w", group, err)
+	}
+	if settings[sharegroup.OffsetReset] == reset {
+		return nil
+	}
+	described, err := kadm.NewClient(client).DescribeShareGroups(ctx, group)
+	err = cmp.Or(err, described.Error())
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("describe group %s: %w", group, err)
+	}
+	return cli.Failed(cli.ExitFailed, "group %s exists, and has %s=%s, which --offset would change for all its workers; "+
+		"leave out --offset, and move the group with oncelog group seek", group, sharegroup.OffsetReset, settings[sharegroup.OffsetReset])
 }
 
 // warnNotAccepted prints a warning for each partition whose share group acknowledgment failed, because its printed

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -53,11 +52,11 @@ Exit codes: 0 found; 1 everything was searched and nothing matches; 4 some recor
 not be read or decoded, so matches may be missing.`,
 		Example: "  oncelog find order-41742\n  oncelog find customer.id=42 --topic orders -n 1 --json",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case f.count < 0:
+			if f.count < 0 {
 				return cli.Usage("--count must not be negative")
-			case slices.Contains(f.topics, "") || cmd.Flags().Changed("topic") && len(f.topics) == 0:
-				return cli.Usage("--topic must not be empty")
+			}
+			if err := cli.CheckNotEmpty(cmd, "topic"); err != nil {
+				return err
 			}
 			f.json = f.json || a.Format == "json"
 			_, onTerminal := a.Out.(*cli.Terminal)

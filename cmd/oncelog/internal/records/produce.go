@@ -26,6 +26,8 @@ type produceFlags struct {
 	key, keyDelimiter string
 	headers           []string
 	partition         int32
+	hasPartition      bool // -p was given, so it overrides the partition of a line
+	keepPartitions    bool
 	acks              string
 	input, delimiter  string
 	exactly           bool // only the exact --delimiter ends a record
@@ -50,8 +52,9 @@ topic, partition and offset. Lines for different partitions can come in any orde
 
 With --input json, each line is an object such as {"key": "k", "value": "v"}. You can
 also pipe in the output of consume --json: partition, timestamp, headers and bytes are
-kept. The command warns if a record from another topic keeps a partition that is not that
-of its key. To let the key choose, drop the field partition, as in the last example.
+kept. -p overrides the partition of each line, and -p -1 lets the key choose. The command
+stops before a record from another topic whose partition is not that of its key, unless
+you pass -p or --keep-partitions.
 
 With --schema, values are JSON, and are written as Avro, Protobuf or JSON with the schema
 of a file, which is registered as TOPIC-value. Instead of a file, it can be the id of a
@@ -63,10 +66,10 @@ aborted with --abort, or left open with --hang, as by an application that crashe
 times out after 40 seconds.`,
 		Example: `  echo hello | oncelog produce orders -k customer-1
   seq 10 | oncelog produce orders --txn pay-1 --abort
-  oncelog consume orders -e --json | oncelog produce copy --input json
-  oncelog consume orders.dlq -e --json | ` + dropPartition + ` |
-    oncelog produce orders --input json`,
+  oncelog consume orders -e --json | oncelog produce copy --input json --keep-partitions
+  oncelog consume orders.dlq -e --json | oncelog produce orders --input json -p -1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			f.hasPartition = cmd.Flags().Changed("partition")
 			if err := f.check(); err != nil {
 				return err
 			}
@@ -80,6 +83,7 @@ times out after 40 seconds.`,
 	flags.StringVarP(&f.keyDelimiter, "key-delimiter", "K", "", "split each line into key and value at this text")
 	flags.StringArrayVarP(&f.headers, "header", "H", nil, "a header for all records, name=value (repeat)")
 	flags.Int32VarP(&f.partition, "partition", "p", -1, "write to this partition; -1 chooses by key")
+	flags.BoolVar(&f.keepPartitions, "keep-partitions", false, "with --input json: keep the partition of each line, whatever its key is")
 	flags.StringVar(&f.acks, "acks", "all", "0, 1 or all; 0 and 1 also turn idempotence off")
 	flags.StringVar(&f.input, "input", "text", "text (a value on each line) or json (an object on each line, as consume --json prints it)")
 	flags.StringVarP(&f.delimiter, "delimiter", "D", "\n", "text that ends a record; by default a line end, LF or CRLF")
@@ -105,6 +109,10 @@ func (f *produceFlags) check() error {
 		return cli.Usage("--txn needs --acks all and idempotence")
 	case f.input != "text" && f.input != "json":
 		return cli.Usage("--input must be text or json, not %q", f.input)
+	case f.keepPartitions && f.input != "json":
+		return cli.Usage("--keep-partitions needs --input json")
+	case f.keepPartitions && f.hasPartition:
+		return cli.Usage("--keep-partitions and --partition cannot be used together")
 	case f.message != "" && f.schema == "":
 		return ErrMessageWithoutSchema
 	case f.delimiter == "":

@@ -17,9 +17,6 @@ import (
 	"github.com/oncelog/oncelog/internal/shell"
 )
 
-// dropPartition is a command that removes the partitions from the output of consume --json.
-const dropPartition = "jq -c 'del(.partition)'"
-
 // A partitioner uses the partition that a record names. For -1, it chooses as Java's producer does, by the key if there is one.
 type partitioner struct{}
 
@@ -42,11 +39,11 @@ func (t topicPartitioner) PartitionByBackup(r *kgo.Record, n int, backup kgo.Top
 	return t.TopicBackupPartitioner.PartitionByBackup(r, n, backup)
 }
 
-// warnOfKeptPartition prints a warning for the first record whose line names another topic, and a partition that the
-// record's key would not get in this one. The caller must have called checkPartition for r.
-func (s *sender) warnOfKeptPartition(r *kgo.Record, line []byte) error {
+// checkKeptPartition returns an error if a line names another topic, and a partition that the record's key would not get
+// in this one, unless a flag has chosen the partition. The caller must have called checkPartition for r.
+func (s *sender) checkKeptPartition(r *kgo.Record, line []byte) error {
 	canCompare := r.Key != nil && r.Partition >= 0 && s.partitions > 0
-	if s.warned || s.flags.input != "json" || !canCompare {
+	if s.flags.hasPartition || s.flags.keepPartitions || s.flags.input != "json" || !canCompare {
 		return nil
 	}
 	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(r.Topic).Partition(r, int(s.partitions))
@@ -63,10 +60,9 @@ func (s *sender) warnOfKeptPartition(r *kgo.Record, line []byte) error {
 	if origin.Partition == nil || origin.Topic == "" || origin.Topic == r.Topic {
 		return nil
 	}
-	s.warned = true
-	fmt.Fprintf(s.app.Err, "warning: a record from %s keeps its partition %d, but Java's partitioner puts its key into partition %d of %s\n"+
-		"  to let the keys choose, pipe the input through %s\n", phrase.Printable(origin.Topic), r.Partition, byKey, r.Topic, dropPartition)
-	return nil
+	return fmt.Errorf("the record is from partition %d of %s, but Java's partitioner puts its key into partition %d of %s; "+
+		"send the input from here on with -p -1 to let the keys choose, or with --keep-partitions for a copy",
+		r.Partition, phrase.Printable(origin.Topic), byKey, r.Topic)
 }
 
 // checkPartition returns an error if the record names a partition that its topic does not have, or would not have once

@@ -34,7 +34,6 @@ type sender struct {
 	client *kgo.Client
 
 	partitions int32 // the topic has at least this many
-	warned     bool  // warnOfKeptPartition has printed its warning
 
 	topicLimit     func() int64 // calls readTopicLimit once
 	unacknowledged atomic.Int64 // an upper bound of the bytes of the records that await their results
@@ -162,7 +161,7 @@ func (s *sender) sendOne(ctx context.Context, current func() context.Context, to
 	if err := s.checkPartition(current(), record); err != nil {
 		return s.flags.named(&textfile.LineError{Line: number, Err: err})
 	}
-	if err := s.warnOfKeptPartition(record, lines.Bytes()); err != nil {
+	if err := s.checkKeptPartition(record, lines.Bytes()); err != nil {
 		return s.flags.inputError(&textfile.LineError{Line: number, Err: err})
 	}
 	least, most := encodedSize(record)
@@ -380,7 +379,11 @@ func (f *produceFlags) record(topic string, line []byte) (*kgo.Record, error) {
 		record.Key = []byte(f.key)
 	}
 	if f.input == "json" {
-		return record, DecodeRecord(record, line, f.schema != "")
+		err := DecodeRecord(record, line, f.schema != "")
+		if f.hasPartition {
+			record.Partition = f.partition
+		}
+		return record, err
 	}
 	record.Value = append([]byte{}, line...) // empty is not null
 	if !f.exactly {

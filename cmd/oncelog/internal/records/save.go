@@ -26,12 +26,16 @@ groups to standard output. A broker can start from such a file, a fixture: oncel
 --fixture FILE, or oncelog reset --fixture FILE between two tests.
 
 By default, everything is written. With --topic or --group, it is only what they name, and
-for --group alone also the topics that the group has read. If records have schemas, the
-topic _schemas is written too.`,
+for --group alone also the topics that the group has read. If records have schemas, the file
+also gets the subjects of its topics, the schemas that its records name, and their
+references. --topic _schemas adds all schemas.`,
 		Example: "  oncelog save >shop.jsonl\n  oncelog save -b kafka-1:9092 --topic orders --group billing --since 10m >shop.jsonl",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if what.Count < 0 || what.Since < 0 {
 				return cli.Usage("--count and --since must be 0 or higher")
+			}
+			if err := cli.CheckNotEmpty(cmd, "topic", "group"); err != nil {
+				return err
 			}
 			client, err := a.Dial(cmd.Context())
 			if err != nil {

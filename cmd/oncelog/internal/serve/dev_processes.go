@@ -28,6 +28,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/processes"
 	"github.com/oncelog/oncelog/internal/auth"
 	"github.com/oncelog/oncelog/internal/memory"
+	"github.com/oncelog/oncelog/internal/shell"
 	"github.com/oncelog/oncelog/internal/transient"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/console"
@@ -108,7 +109,11 @@ func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 	if err := s.registerSchemas(ctx, initial.schemas); err != nil {
 		return err
 	}
-	hint := commandName(os.Args[0]) + " cluster kill 1"
+	cluster := shell.Quote("--dir", dir)
+	if f.disk.temporary {
+		cluster = shell.Quote("-b", s.cluster.Bootstrap()[0])
+	}
+	hint := commandName(os.Args[0]) + " cluster kill 1 " + cluster
 	s.banner(fmt.Sprintf("%s · development cluster of processes (data in %s; try: %s)", cli.Title(), dir, hint), &f.security)
 	<-ctx.Done()
 	return nil
