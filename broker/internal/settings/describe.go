@@ -86,11 +86,12 @@ func fallbacks(synonyms []synonym, s *Broker) []configSynonym {
 }
 
 // DescribeBroker returns the DescribeConfigs entries for those of this broker's settings that the filter only selects.
+// Internal and unlisted settings are included only if they are set. Source: ConfigHelperUtils.createResponseConfig.
 func DescribeBroker(s *Broker, only Filter) []Entry {
 	var all []Entry
 	for i := range brokerKeys.keys {
 		k := &brokerKeys.keys[i]
-		if _, _, isSet := s.lookup(k.name); k.internal || k.unlisted && !isSet || !only.Selects(k.name) {
+		if _, _, isSet := s.lookup(k.name); (k.internal || k.unlisted) && !isSet || !only.Selects(k.name) {
 			continue
 		}
 		all = append(all, describeKey(k, fallbacks(inUnits(k.name), s), !k.dynamic))

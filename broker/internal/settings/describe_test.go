@@ -113,3 +113,19 @@ func TestBrokerIDIsToldUnderBothNames(t *testing.T) {
 		}
 	}
 }
+
+// As in Kafka, a broker describes an internal setting if it is set, and only then.
+func TestAnInternalSettingIsDescribedIfItIsSet(t *testing.T) {
+	for _, k := range brokerKeys.keys {
+		if !k.internal {
+			continue
+		}
+		only := Filter{k.name: true}
+		if got := DescribeBroker(mustSettings(t, nil), only); len(got) != 0 {
+			t.Errorf("%s is described, although it is not set", k.name)
+		}
+		if got := DescribeBroker(mustSettings(t, map[string]string{k.name: k.def}), only); len(got) != 1 || *got[0].Value != k.def {
+			t.Errorf("%s=%s is described as %+v", k.name, k.def, got)
+		}
+	}
+}

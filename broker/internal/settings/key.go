@@ -47,7 +47,7 @@ type key[S any] struct {
 	lenient bool
 	// unlisted settings are described only if they are set (Kafka's DynamicConfig).
 	unlisted bool
-	// internal settings are accepted but not described (Kafka's defineInternal).
+	// internal settings are accepted, but described only for a broker that sets them (Kafka's defineInternal).
 	internal bool
 	// synonyms lists the broker settings that a topic or group config falls back to, in order of precedence.
 	synonyms []synonym
