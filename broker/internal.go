@@ -20,10 +20,13 @@ import (
 // coordinatorTopics lists the topics whose leaders are coordinators: the internal topics, and that of the schema registry.
 var coordinatorTopics = []string{offsetsTopic, txnTopic, shareTopic, registrystore.Topic}
 
-// internalReplicas returns the replication factor with which one of coordinatorTopics is created under the settings s. If a setting
-// asks for that factor, it also returns the setting's name. Otherwise the default is lowered to the size of the cluster.
-func (b *core) internalReplicas(name string, s *settings.Broker) (factor int16, setting string) {
-	factor, setting = s.OffsetsReplication, "offsets.topic.replication.factor" // the schemas too
+// internalReplicas returns the replication factor with which one of coordinatorTopics is created under the settings s. If
+// the topic's own setting is not set, its default is lowered to the size that the cluster has or is expected to get: it
+// is better that the topic waits for a broker than that it lacks a replica forever.
+//
+// If a setting asks for the factor, cause names it with its value, as in "default.replication.factor is 3".
+func (b *core) internalReplicas(name string, s *settings.Broker) (factor int16, cause string) {
+	factor, setting := s.OffsetsReplication, "offsets.topic.replication.factor" // the schemas too
 	switch name {
 	case txnTopic:
 		factor, setting = s.TxnReplication, "transaction.state.log.replication.factor"
@@ -31,18 +34,20 @@ func (b *core) internalReplicas(name string, s *settings.Broker) (factor int16, 
 		factor, setting = s.ShareReplication, "share.coordinator.state.topic.replication.factor"
 	}
 	if _, isSet := s.Values[setting]; isSet {
-		return factor, setting
+		return factor, fmt.Sprintf("%s is %d", setting, factor)
 	}
-	// Voters that have not registered yet count too: it is better that the topic waits for them than that it lacks a replica forever.
-	return min(factor, int16(max(len(b.image().Brokers()), len(b.plan.Voters)))), ""
+	known := int16(max(len(b.image().Brokers()), len(b.plan.Voters))) // including the voters that have not registered yet
+	if b.plan.Joins && s.ReplicationFactor > known {
+		return min(factor, s.ReplicationFactor), fmt.Sprintf("default.replication.factor is %d", s.ReplicationFactor)
+	}
+	return min(factor, known), ""
 }
 
 // checkInternalReplicas returns an error if a setting asks for more replicas of one of coordinatorTopics than there are brokers.
 func (b *core) checkInternalReplicas(name string, s *settings.Broker) error {
-	factor, setting := b.internalReplicas(name, s)
-	if brokers := len(b.image().Brokers()); setting != "" && int(factor) > brokers {
-		return fmt.Errorf("%s is %d, but the cluster has %s: start more brokers, or lower the setting",
-			setting, factor, phrase.Count(brokers, "broker"))
+	factor, cause := b.internalReplicas(name, s)
+	if brokers := len(b.image().Brokers()); cause != "" && int(factor) > brokers {
+		return fmt.Errorf("%s, but the cluster has %s: start more brokers, or lower the setting", cause, phrase.Count(brokers, "broker"))
 	}
 	return nil
 }

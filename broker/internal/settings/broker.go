@@ -159,7 +159,8 @@ var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKe
 	{name: "controller.quota.window.size.seconds", typ: typeInt, def: "1", check: atLeast(1),
 		bind: func(s *Broker) any { return &s.mutationSampleSeconds }, doc: "How long each of these samples is."},
 	{name: "default.replication.factor", typ: typeInt, def: "1", check: atLeast(1), bind: func(s *Broker) any { return &s.ReplicationFactor },
-		doc: "The default number of replicas of a topic."},
+		doc: "The default number of replicas of a topic. If other brokers can join, an internal topic without a replication factor " +
+			"of its own is created only when the cluster has this many brokers, or three."},
 	{name: "delete.topic.enable", typ: typeBoolean, def: "true", bind: func(s *Broker) any { return &s.DeleteTopics },
 		doc: "Whether clients can delete topics."},
 	{name: "fetch.max.bytes", typ: typeInt, def: "57671680", check: atLeast(1024), bind: func(s *Broker) any { return &s.FetchMaxBytes },
