@@ -30,6 +30,9 @@ func (b *core) openStorage(ctx context.Context, s *settings.Broker) error {
 	if err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
+	if err := s.CheckZooKeeper(b.plan, isNew, b.logger); err != nil { // before mark, after which the directory is not new
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
 	if err := warnOfForeignData(b.cfg.FS, dir, b.logger); err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}

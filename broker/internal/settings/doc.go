@@ -11,6 +11,7 @@
 //	share.go         lists the settings of share groups, and share_coordinator.go those of their coordinator
 //	parse.go         merges the static and dynamic settings of a broker; warnings.go logs the doubtful ones
 //	protection.go    refuses a start with less protection than the settings ask for
+//	zookeeper.go     refuses a new broker that only ZooKeeper would connect to its cluster
 //	dynamic.go       reads and validates the settings that are stored in the metadata
 //	new_values.go    rejects new values that the parser reads and Kafka does not
 //	describe.go      builds the entries of DescribeConfigs

@@ -16,7 +16,6 @@ func (s *Broker) Warn(logger *slog.Logger, providers *Providers) {
 	}
 	s.warnOfRefusedValues(logger)
 	s.WarnOfTextPlaceholders(logger, providers)
-	s.warnOfZooKeeper(logger)
 	s.warnOfSelector(logger)
 }
 
@@ -55,23 +54,6 @@ func withSuggestions(unknown []string) []string {
 		}
 	}
 	return explained
-}
-
-// warnOfZooKeeper warns that the broker is a cluster of its own if zookeeper.connect is set and no other brokers are
-// configured. It only warns, because one broker cannot tell whether others have the same setting, and a single broker
-// with it must start.
-func (s *Broker) warnOfZooKeeper(logger *slog.Logger) {
-	address := s.Static["zookeeper.connect"]
-	if address == "" || len(s.voters) > 1 || len(s.bootstrapServers) > 0 {
-		return
-	}
-	logger.Warn("this broker is a cluster of its own, because oncelog does not use ZooKeeper; other brokers with the same "+
-		"zookeeper.connect do not see its records. To form one cluster, give all brokers the same cluster.id (CLUSTER_ID) and "+
-		"controller.quorum.voters (KAFKA_CONTROLLER_QUORUM_VOTERS, with ID@HOST:PORT of each broker). Also give each broker a controller "+
-		"listener on that port: name it in controller.listener.names (KAFKA_CONTROLLER_LISTENER_NAMES), add it to "+
-		"listener.security.protocol.map (KAFKA_LISTENER_SECURITY_PROTOCOL_MAP), and list it with all other listeners in "+
-		"listeners (KAFKA_LISTENERS). If this is the only broker, remove zookeeper.connect",
-		"zookeeper.connect", address, "node.id", s.NodeID)
 }
 
 // WarnOfTextPlaceholders logs a warning that names the secret settings that contain ${...} while no provider is
