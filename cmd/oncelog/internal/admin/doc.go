@@ -23,7 +23,7 @@
 //	cluster_quorum.go      finds out whether the metadata has a majority
 //	cluster_replicas.go    finds the internal topics with too few replicas
 //	cluster_verdict.go     waits for an election, and chooses the exit code of the status
-//	cluster_add.go         cluster add
+//	cluster_add.go         cluster add; the files cluster_add_*.go query the brokers, copy their settings, and place the listeners
 //	cluster_remove.go      cluster remove
 //	cluster_unregister.go  its last step, after the replicas have moved
 //	cluster_fault.go       kills, pauses and isolates the brokers of oncelog dev
