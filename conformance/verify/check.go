@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // An Anomaly is a violation of a guarantee, found in a history.
@@ -175,9 +177,24 @@ func (x *index) run(checks ...func(*index)) []Anomaly {
 	return x.found
 }
 
+// maxQuoted limits the bytes of each text in the detail of an anomaly, because many anomalies can quote the same value.
+const maxQuoted = 1000
+
 // report records an anomaly with the given name and formatted detail at position i of the history.
 func (x *index) report(i int, name, format string, args ...any) {
+	for n, arg := range args {
+		if text, ok := arg.(string); ok {
+			args[n] = phrase.Shorten(text, maxQuoted)
+		}
+	}
 	x.found = append(x.found, Anomaly{Name: name, Detail: fmt.Sprintf(format, args...), Event: i, Restart: x.lastRestart(i)})
+}
+
+// countComparisons adds n comparisons of a kind. A kind without any stays out of the figures.
+func (x *index) countComparisons(kind string, n int) {
+	if n > 0 {
+		x.compared[kind] += n
+	}
 }
 
 // An index provides lookups of the events of a history. Its maps hold positions in the history.

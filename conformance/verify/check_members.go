@@ -43,22 +43,22 @@ func owners(x *index) {
 // taken checks that each consumer group whose deliveries are in the history (as Take events) received every committed
 // record, and reports the anomaly group-lost-record.
 func taken(x *index) {
-	groups := map[string]map[place]bool{}
+	groups := map[string]received{}
 	for _, e := range x.history.each(Take) {
 		if e.Deliveries > 0 {
 			continue // from a share group, which may read other topics; see shares
 		}
 		if groups[e.Group] == nil {
-			groups[e.Group] = map[place]bool{}
+			groups[e.Group] = received{}
 		}
-		groups[e.Group][e.place()] = true
+		groups[e.Group].add(e.place())
 	}
-	for i, e := range x.history.each(View) {
-		for _, group := range slices.Sorted(maps.Keys(groups)) {
-			x.compared[comparedGroupRecords]++
-			if !groups[group][e.place()] {
-				x.report(i, "group-lost-record", "no member of group %s was given %s at %s", group, e.Value, e.place())
-			}
+	committed := x.recordSetOf(x.shown)
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		x.countComparisons(comparedGroupRecords, committed.size)
+		for _, missing := range committed.missing(groups[group], nil) {
+			first := &x.history[missing.first]
+			x.report(missing.first, "group-lost-record", "no member of group %s was given %s at %s%s", group, first.Value, first.place(), missing)
 		}
 	}
 }

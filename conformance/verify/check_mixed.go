@@ -47,6 +47,12 @@ func balances(x *index) {
 	}
 }
 
+// A following identifies one reader of one partition.
+type following struct {
+	process string
+	partition
+}
+
 // polls checks the records that transactions read. It reports the anomalies vanished (not in the final log),
 // nonmonotonic-poll (an offset did not increase) and poll-skip (a committed record was skipped). A client session may
 // start at any offset and need not reach the end.
@@ -61,10 +67,10 @@ func polls(x *index) {
 		before, began := newest[who]
 		if began && e.Offset <= before {
 			x.report(i, "nonmonotonic-poll", "%s read %s after offset %d", e.Txn, e.place(), before)
-		} else if began {
-			for _, skipped := range x.history.only(x.between(e.partition(), before, e.Offset)) {
-				x.report(i, "poll-skip", "%s read %s after offset %d, and never %q at %d", e.Txn, e.place(), before, skipped.Value, skipped.Offset)
-			}
+		} else if skipped := x.between(e.partition(), before, e.Offset); began && len(skipped) > 0 {
+			first := &x.history[skipped[0]]
+			x.report(i, "poll-skip", "%s read %s after offset %d, and never %q at %d%s",
+				e.Txn, e.place(), before, first.Value, first.Offset, shortfall{records: len(skipped)})
 		}
 		newest[who] = max(before, e.Offset)
 	}
@@ -73,10 +79,6 @@ func polls(x *index) {
 // between returns the history positions of the records in the final read_committed read of p whose offsets lie strictly
 // between after and before.
 func (x *index) between(p partition, after, before int64) []int {
-	find := func(offset int64) int {
-		n, _ := slices.BinarySearchFunc(x.shown[p], offset, func(i int, o int64) int { return int(x.history[i].Offset - o) })
-		return n
-	}
-	from, to := find(after+1), find(before)
+	from, to := x.history.countBelow(x.shown[p], after+1), x.history.countBelow(x.shown[p], before)
 	return x.shown[p][from:max(from, to)]
 }

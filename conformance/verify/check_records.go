@@ -80,25 +80,29 @@ func gaps(x *index) {
 	}
 }
 
-// A following identifies one reader of one partition.
-type following struct {
-	process string
-	partition
-}
-
 // reads compares the records that tailing readers received with the final log. It reports the anomalies vanished (no
 // longer in the log), nonmonotonic-poll (an offset did not increase), poll-skip (skipped) and unseen (never reached).
 func reads(x *index) {
-	newest := make(map[following]int64)
-	seen := make(map[string]map[place]bool) // by process
-	stable := make(map[string]bool)
-	var readers []string
+	type reader struct {
+		name   string
+		wanted *recordSet
+		seen   received
+		newest map[partition]int64
+	}
+	stored, committed := x.recordSetOf(x.log), x.recordSetOf(x.shown)
+	byName := make(map[string]*reader)
+	var readers []*reader
 	for i, e := range x.history.each(Read) {
-		if seen[e.Process] == nil {
-			seen[e.Process], stable[e.Process] = make(map[place]bool), e.Stable
-			readers = append(readers, e.Process)
+		r := byName[e.Process]
+		if r == nil {
+			r = &reader{name: e.Process, wanted: stored, seen: received{}, newest: map[partition]int64{}}
+			if e.Stable {
+				r.wanted = committed
+			}
+			byName[e.Process] = r
+			readers = append(readers, r)
 		}
-		seen[e.Process][e.place()] = true
+		r.seen.add(e.place())
 		if e.Stable {
 			x.compared[comparedCommittedReads]++
 		} else {
@@ -108,29 +112,19 @@ func reads(x *index) {
 		if final := x.history[max(at, 0)]; !x.unread && (!ok || final.Value != e.Value || final.Control != e.Control) {
 			x.report(i, "vanished", "%s read %q at %s, which is not there any more", e.Process, e.Value, e.place())
 		}
-		who := following{e.Process, e.partition()}
-		if before, ok := newest[who]; ok && e.Offset <= before {
+		p := e.partition()
+		if before, ok := r.newest[p]; ok && e.Offset <= before {
 			x.report(i, "nonmonotonic-poll", "%s read %s after offset %d", e.Process, e.place(), before)
 		}
-		newest[who] = max(newest[who], e.Offset)
+		r.newest[p] = max(r.newest[p], e.Offset)
 	}
-	for _, reader := range readers {
-		all := x.log
-		if stable[reader] {
-			all = x.shown
-		}
-		for _, p := range partitions(all) {
-			last, began := newest[following{reader, p}]
-			for i, e := range x.history.only(all[p]) {
-				if seen[reader][e.place()] {
-					continue
-				}
-				name := "unseen"
-				if began && e.Offset < last {
-					name = "poll-skip"
-				}
-				x.report(i, name, "%s never read %q at %s", reader, e.Value, e.place())
+	for _, r := range readers {
+		for _, missing := range r.wanted.missing(r.seen, r.newest) {
+			name, first := "unseen", &x.history[missing.first]
+			if missing.skipped {
+				name = "poll-skip"
 			}
+			x.report(missing.first, name, "%s never read %q at %s%s", r.name, first.Value, first.place(), missing)
 		}
 	}
 }

@@ -1,7 +1,9 @@
 package verify
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -15,21 +17,17 @@ const maxUnseen = 2
 // Only a dead letter proves that a record reached the delivery limit if no worker saw its last delivery. In a group
 // without a dead-letter topic, such records become the doubt share-unaccounted.
 func (s *shareCheck) ended() {
-	groups := map[string][]*Event{} // by topic
+	sharings := map[subscription]*Event{}
 	for _, e := range s.history.each(Sharing) {
-		groups[e.Topic] = append(groups[e.Topic], e)
+		sharings[subscription{e.Group, e.Topic}] = e
 	}
 	letters := s.deadLetters()
+	receivers := s.checkDelivered(sharings)
 	var unaccounted []int // the last known deliveries
-	for i, e := range s.history.each(View) {
-		for _, sharing := range groups[e.Topic] {
-			s.compared[comparedShareRecords]++
+	for _, e := range s.history.each(View) {
+		for _, sharing := range receivers[e.place()] {
 			at := sharedPlace{sharing.Group, e.place()}
 			r := s.records[at]
-			if r == nil {
-				s.report(i, "share-lost-record", "no worker of group %s was given %s at %s", sharing.Group, e.Value, e.place())
-				continue
-			}
 			given, unseen := &s.history[r.last], maxUnseen
 			if letters[at] { // beside a slow disk, workers give up on one fetch after another
 				unseen = int(sharing.Deliveries)
@@ -47,6 +45,7 @@ func (s *shareCheck) ended() {
 				unaccounted = append(unaccounted, r.last)
 			}
 		}
+		delete(receivers, e.place()) // in case the view has this offset again
 	}
 	if len(unaccounted) > 0 {
 		first := &s.history[unaccounted[0]]
@@ -54,6 +53,43 @@ func (s *shareCheck) ended() {
 			"deliveries to closed connections; records: %d, such as %s after delivery %d", len(unaccounted), first.place(), first.Deliveries)
 		s.doubts = append(s.doubts, Anomaly{Name: "share-unaccounted", Detail: detail, Event: unaccounted[0]})
 	}
+}
+
+// A subscription is one topic of a share group.
+type subscription struct{ group, topic string }
+
+func (s subscription) compare(other subscription) int {
+	return cmp.Or(cmp.Compare(s.group, other.group), cmp.Compare(s.topic, other.topic))
+}
+
+// checkDelivered reports share-lost-record for the committed records that a group of sharings was never given. For each other record,
+// it returns the Sharing events of the groups that were given it.
+func (s *shareCheck) checkDelivered(sharings map[subscription]*Event) (receivers map[place][]*Event) {
+	delivered := map[subscription]received{}
+	for of := range sharings {
+		delivered[of] = received{}
+	}
+	for at := range s.records {
+		if got := delivered[subscription{at.group, at.topic}]; got != nil {
+			got.add(at.place)
+		}
+	}
+	receivers = map[place][]*Event{}
+	committed := s.committedByTopic()
+	for _, of := range slices.SortedFunc(maps.Keys(sharings), subscription.compare) {
+		s.countComparisons(comparedShareRecords, committed(of.topic).size)
+		for _, missing := range committed(of.topic).missing(delivered[of], nil) {
+			first := &s.history[missing.first]
+			s.report(missing.first, "share-lost-record", "no worker of group %s was given %s at %s%s", of.group, first.Value, first.place(), missing)
+		}
+		for p, offsets := range delivered[of] {
+			for offset := range offsets {
+				at := place{p, offset}
+				receivers[at] = append(receivers[at], sharings[of])
+			}
+		}
+	}
+	return receivers
 }
 
 // mayHaveEndedBy reports whether an acknowledgement of the type accept or reject may have taken effect on r: the broker

@@ -3,6 +3,8 @@ package verify
 import (
 	"fmt"
 	"time"
+
+	"github.com/oncelog/oncelog/internal/phrase"
 )
 
 // isolation reports records that a read_committed reader received but must not see, as the anomalies G1a-aborted-read
@@ -240,8 +242,9 @@ func markers(x *index) {
 
 // hanging checks that every last stable offset reaches its high watermark soon after the last transactional client has
 // left, and reports hung-txn. A response counts by the time of its request, so that a slow machine causes no false
-// report.
+// report. Each partition is reported once, however many clients have left.
 func hanging(x *index) {
+	all, reported := partitions(x.ends), make(map[partition]bool)
 	for i, left := range x.history.each(Left) {
 		closed := make(map[partition]bool)
 		late := make(map[partition]int)
@@ -252,8 +255,9 @@ func hanging(x *index) {
 			}
 			if e.LastStable == e.HighWatermark {
 				closed[e.partition()] = true
-			} else if _, ok := late[e.partition()]; !ok && x.history[e.Since-1].At > left.At+left.Within {
+			} else if !reported[e.partition()] && x.history[e.Since-1].At > left.At+left.Within {
 				late[e.partition()] = j
+				reported[e.partition()] = true
 			}
 		}
 		x.compared[comparedTimeouts] += len(closed)
@@ -263,8 +267,9 @@ func hanging(x *index) {
 				"%s has last stable offset %d, high watermark %d, %v after the last client left; they must be equal after %v",
 				p, e.LastStable, e.HighWatermark, (e.At - left.At).Round(time.Millisecond), left.Within)
 		}
-		for _, p := range partitions(x.ends) {
-			if _, told := late[p]; p.topic == left.Topic && !closed[p] && !told {
+		for _, p := range all {
+			if p.topic == left.Topic && !closed[p] && !reported[p] {
+				reported[p] = true
 				x.report(i, "hung-txn", "%s was never seen without an open transaction after the last client left", p)
 			}
 		}
@@ -286,15 +291,21 @@ func progress(x *index) {
 	for _, e := range x.history.each(Pipeline) {
 		piped[e.To] = true
 	}
-	for _, r := range recoveriesOfEach(x.history) {
-		within := x.history[r.at].Each
-		if piped[r.of.topic] {
-			within *= 2 // its group must first notice that members are gone
-		}
-		if within > 0 && r.took > within {
+	checkEach := func(factor time.Duration, selects func(topic string) bool) {
+		for _, r := range recoveriesOfEach(x.history, selects) {
+			within := factor * x.history[r.at].Each
+			if within <= 0 || r.took <= within {
+				continue
+			}
+			where := r.of.String()
+			if r.others > 0 {
+				where += " and " + phrase.Count(r.others, "other partition")
+			}
 			x.report(r.at, "no-progress",
-				"nothing was acknowledged in %v for %v after everything was well again; the limit is %v (acknowledged in the end: %v)",
-				r.of, r.took.Round(time.Millisecond), within, r.acked)
+				"nothing was acknowledged in %s for %v after everything was well again; the limit is %v (acknowledged in the end: %v)",
+				where, r.took.Round(time.Millisecond), within, r.acked)
 		}
 	}
+	checkEach(1, func(topic string) bool { return !piped[topic] })
+	checkEach(2, func(topic string) bool { return piped[topic] }) // its group must first notice that members are gone
 }

@@ -9,7 +9,8 @@ import (
 
 // figuresOf counts the records, transactions, faults and other work in a history.
 func figuresOf(h History) Figures {
-	f := Figures{Events: len(h), Faults: make(map[string]int), Recovery: longest(recoveries(h)), RecoveryOfEach: longest(recoveriesOfEach(h))}
+	f := Figures{Events: len(h), Faults: make(map[string]int), Recovery: longest(recoveries(h))}
+	f.RecoveryOfEach = longest(recoveriesOfEach(h, func(string) bool { return true }))
 	events := make(map[Kind]int)
 	mishaps := make(map[string]int)
 	ends := make(map[string]int) // 1 if started, 2 if the outcome is known
@@ -140,10 +141,11 @@ func missed(h History, f Floors, got Figures) []string {
 
 // A recovery is the time from a Healed event to the next acknowledgement, or to the event that ended the wait.
 type recovery struct {
-	of    partition // the partition; zero in the results of recoveries
-	at    int       // position of the Healed event
-	took  time.Duration
-	acked bool
+	of     partition // the partition; zero in the results of recoveries
+	others int       // the number of further partitions whose wait has ended in the same way
+	at     int       // position of the Healed event
+	took   time.Duration
+	acked  bool
 }
 
 // recoveries returns, for each Healed event, the time until the next acknowledgement. If a fault or the end of the
@@ -162,33 +164,37 @@ func recoveries(h History) (all []recovery) {
 	return all
 }
 
-// recoveriesOfEach returns, for each Healed event and each partition written before it, the time until that partition's
-// next acknowledgement. If a Fault, Left or Healed event or the end of the history comes first, the recovery ends there
-// with acked false.
-func recoveriesOfEach(h History) (all []recovery) {
-	healed, written, waiting := 0, map[partition]bool{}, map[partition]bool{}
-	note := func(of partition, i int, acked bool) {
-		all = append(all, recovery{of: of, at: healed, took: h[i].At - h[healed].At, acked: acked})
-		delete(waiting, of)
-	}
+// recoveriesOfEach returns, for each Healed event and each partition of a selected topic that was written before it, the time
+// until that partition's next acknowledgement. If a Fault, Left or Healed event or the end of the history comes first, the
+// partitions that still wait share one recovery, which ends there with acked false.
+func recoveriesOfEach(h History, selects func(topic string) bool) (all []recovery) {
+	var written []partition     // in the order of their first Send
+	rank := map[partition]int{} // the index in written
+	healed, awaited := 0, 0     // the first awaited of written wait since the position healed, unless they are in acked
+	acked := map[partition]bool{}
 	giveUp := func(i int) {
-		for _, of := range partitions(waiting) {
-			note(of, i, false)
+		if first := slices.IndexFunc(written[:awaited], func(p partition) bool { return !acked[p] }); first >= 0 {
+			all = append(all, recovery{of: written[first], others: awaited - len(acked) - 1, at: healed, took: h[i].At - h[healed].At})
 		}
+		awaited = 0
+		acked = map[partition]bool{}
 	}
-	for i, e := range h.each() {
-		switch e.Kind {
-		case Send:
-			written[e.partition()] = true
-		case Ack:
-			if waiting[e.partition()] {
-				note(e.partition(), i, true)
-			}
-		case Fault, Left:
+	for i, e := range h.each(Send, Ack, Fault, Left, Healed) {
+		p := e.partition()
+		n, isWritten := rank[p]
+		switch {
+		case e.Kind == Send && !isWritten && selects(p.topic):
+			rank[p] = len(written)
+			written = append(written, p)
+		case e.Kind == Ack && isWritten && n < awaited && !acked[p]:
+			acked[p] = true
+			all = append(all, recovery{of: p, at: healed, took: e.At - h[healed].At, acked: true})
+		case e.Kind == Fault, e.Kind == Left:
 			giveUp(i)
-		case Healed:
+		case e.Kind == Healed:
 			giveUp(i)
-			healed, waiting = i, maps.Clone(written)
+			healed = i
+			awaited = len(written)
 		}
 	}
 	giveUp(len(h) - 1)
