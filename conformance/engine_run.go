@@ -112,12 +112,15 @@ func Run(ctx context.Context, config Config) (_ Report, err error) {
 	return report, errors.Join(ctx.Err(), s.restartErr, out.err)
 }
 
-// repeat runs all rounds, and returns the worst result of each case.
+// repeat runs all rounds, or fewer if no more cases can run, and returns the worst result of each case.
 func (s *suite) repeat(ctx context.Context, out *progress) []Result {
 	results := make([]Result, len(s.cases))
 	for round := range s.config.Repeat {
 		for i, r := range s.round(ctx, uint64(round), out) {
 			results[i].add(r)
+		}
+		if ctx.Err() != nil || s.target.lost() {
+			break
 		}
 	}
 	return results
@@ -126,7 +129,8 @@ func (s *suite) repeat(ctx context.Context, out *progress) []Result {
 // explore runs rounds of new seeds until Config.Explore has passed, or the run cannot go on.
 func (s *suite) explore(ctx context.Context, out *progress) (results []Result) {
 	const lastSeed = 90_000_000 // keeps the ids within idWidth
-	size := 4 * s.config.Parallel
+	const maxWorkers = 250      // bounds the cases of a round, which are all in memory
+	size := 4 * min(s.config.Parallel, maxWorkers)
 	if s.config.Restart != nil {
 		size = max(size, recordedSeeds/2) // a restart can take a minute
 	}
@@ -233,7 +237,7 @@ func (s *suite) parallel(ctx context.Context, indexes []int, results []Result, o
 func (s *suite) concurrently(indexes []int, do func(int)) {
 	queue := make(chan int)
 	var workers sync.WaitGroup
-	for range s.config.Parallel {
+	for range min(s.config.Parallel, len(indexes)) {
 		workers.Go(func() {
 			for i := range queue {
 				do(i)

@@ -11,11 +11,13 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -258,5 +260,48 @@ func TestWrongRecordsFailEachLevelButObserved(t *testing.T) {
 		if r.Verdict != want {
 			t.Errorf("%s: %s, want %s", level, r.Verdict, want)
 		}
+	}
+}
+
+func TestThereAreNoMoreWorkersThanCases(t *testing.T) {
+	s := &suite{config: Config{Parallel: 10_000}}
+	before := runtime.NumGoroutine()
+	var calls atomic.Int32
+	s.concurrently([]int{0, 1}, func(int) {
+		calls.Add(1)
+		if n := runtime.NumGoroutine() - before; n > 1000 {
+			t.Errorf("%d goroutines for 2 cases", n)
+		}
+	})
+	if calls.Load() != 2 {
+		t.Errorf("%d calls, want 2", calls.Load())
+	}
+}
+
+func TestARoundOfNewSeedsIsBounded(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	report, err := Run(ctx, Config{Brokers: []string{serveTiny(t)}, Explore: time.Hour, Parallel: 10_000, Progress: stopper(cancel)})
+	if !errors.Is(err, context.Canceled) || len(report.Results) > 1000 {
+		t.Errorf("%d cases, and the error %v", len(report.Results), err)
+	}
+}
+
+func TestNoRoundBeginsAfterTheRunHasEnded(t *testing.T) {
+	s, err := open(t.Context(), Config{Brokers: []string{serveTiny(t)}, Repeat: 1000})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	runs := 0
+	s.cases = []Case{{ID: "a/b/1", Level: Must, Run: func(*T) {
+		runs++
+		if runs == 3 {
+			cancel()
+		}
+	}}}
+	out := new(progress)
+	if results := s.repeat(ctx, out); out.done != 3 || results[0].ID != "a/b/1" {
+		t.Errorf("%d rounds, want 3; the results are %+v", out.done, results)
 	}
 }
