@@ -22,8 +22,14 @@ func (b *core) Clear(ctx context.Context) (notes []string, err error) {
 	if !b.ResetAllowed() {
 		return nil, ErrResetDisabled
 	}
-	ctx, cancel := context.WithTimeout(ctx, clearTime)
+	limit := time.Now().Add(clearTime)
+	ctx, cancel := context.WithDeadline(ctx, limit)
 	defer cancel()
+	defer func() {
+		if err != nil && !time.Now().Before(limit) {
+			err = fmt.Errorf("%w (the clear has reached its limit of %v)", err, clearTime)
+		}
+	}()
 	var plan *clearPlan
 	err = b.retryClearStep(ctx, func() (err error) {
 		plan, err = b.planClearAfterDisconnects(ctx)
