@@ -86,6 +86,7 @@ func (e *Observation) compared(yields []Yield) []Yield {
 func (e *Observation) baseline(want, got *Yield) (*values.Baseline, values.Texts) {
 	b := &values.Baseline{Texts: want.Values, Initial: want.Initial, Ignore: e.Ignore, Inputs: e.inputValues}
 	b.InitialUnstable = want.InitialUnstable
+	b.Originals = e.Producer && !e.Posted
 	b.LastValues = want.OwnKeys || slices.Contains(e.Aggregates, want.Effect)
 	if !want.OwnKeys || got.Values == nil {
 		return b, got.Values

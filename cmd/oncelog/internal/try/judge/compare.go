@@ -114,27 +114,6 @@ func (e *Observation) addCount(w *Wrong, harm Harm, keys []string) {
 	}
 }
 
-// AmbiguousDuplicates returns, by output, a key whose duplicates in wrong may hide a loss: several input records have it, and
-// their results cannot be told apart.
-func (e *Observation) AmbiguousDuplicates(wrong []Wrong) map[string]string {
-	keys := map[string]string{}
-	for _, want := range e.compared(e.Usual) {
-		at := slices.IndexFunc(wrong, func(w Wrong) bool { return w.Effect == want.Effect })
-		if at < 0 || want.OwnKeys {
-			continue
-		}
-		b := &values.Baseline{Texts: want.Values, Unstable: e.Unstable[want.Effect], Ignore: e.Ignore, Inputs: e.inputValues}
-		for _, key := range wrong[at].Doubled {
-			isShared := want.Results()[key] > 1 && len(e.inputsOf(key)) > 1
-			if isShared && !(want.ComparesValues(e.Sources[want.Effect]) && b.TellsApart(key)) {
-				keys[want.Effect] = key
-				break
-			}
-		}
-	}
-	return keys
-}
-
 // CountIn returns the number of results that key has in the output named effect.
 func CountIn(yields []Yield, effect, key string) int {
 	for i := range yields {

@@ -3,6 +3,7 @@
 //
 //	observation.go what a run has observed; result.go what is found; text.go puts that into words
 //	compare.go     compares the results with those of the run without a failure
+//	sharedkeys.go  finds the keys under which a loss and a duplicate can hide each other
 //	initial.go     finds the lost updates and deletions of the rows that --before has left
 //	writes.go      counts the writes to a database, for the losses that its rows cannot show
 //	aggregate.go   finds the outputs in which only the last value of each key counts

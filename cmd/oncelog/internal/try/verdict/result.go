@@ -145,7 +145,7 @@ type Run struct {
 	Situations  map[string]judge.Situations `json:"-"` // by output
 	Changes     []story.Change              `json:"-"` // that the program's processes went through
 	Hidden      map[string]string           `json:"-"` // see Observation.HiddenLosses
-	Ambiguous   map[string]string           `json:"-"` // see Observation.AmbiguousDuplicates
+	Ambiguous   map[string]string           `json:"-"` // see Observation.AmbiguousKeys
 	LostUnsent  bool                        `json:"-"` // see Observation.LostOnlyUnsent
 	UnsentBatch bool                        `json:"-"` // see Observation.MissesUnsentBatch
 

@@ -201,7 +201,7 @@ func (e *Effect) CausesIn(run int) []judge.Cause {
 
 // LeaveOpen sets r.Untried to the number of planned failures that were not tried. If there are any, it adds to each
 // output's Open the harms (losses, duplicates) that were not seen but are still possible. A wait that was cut short
-// leaves a loss open too, and so does a duplicate that may hide one.
+// leaves a loss open too, and results that cannot be told apart leave both open.
 func (r *Result) LeaveOpen() {
 	r.Untried = r.Planned
 	for i := range r.Tried {
@@ -215,7 +215,7 @@ func (r *Result) LeaveOpen() {
 		if e.Lost == 0 && r.Untried+len(r.cutWaits())+len(r.sharedKeyGaps(e)) > 0 {
 			e.Open = append(e.Open, judge.Lost)
 		}
-		if e.Doubled == 0 && r.Untried > 0 {
+		if e.Doubled == 0 && r.Untried+len(r.sharedKeyGaps(e)) > 0 {
 			e.Open = append(e.Open, judge.Doubled)
 		}
 	}
@@ -254,7 +254,8 @@ func (r *Run) Apply(e *judge.Observation) {
 		r.BaselineCauses = e.HarmWithoutFailure(r.N)
 	}
 	r.Effects, r.Causes = e.Judge(r.N)
-	r.LostUnsent, r.Ambiguous = e.LostOnlyUnsent(r.Effects), e.AmbiguousDuplicates(r.Effects)
+	r.LostUnsent = e.LostOnlyUnsent(r.Effects)
+	r.Ambiguous = e.AmbiguousKeys(r.Effects)
 	if r.Stops != nil || slices.ContainsFunc(r.Effects, func(w judge.Wrong) bool { return w.Binding().Broken() || len(w.Differs) > 0 }) {
 		r.Outcome = Broken
 	}

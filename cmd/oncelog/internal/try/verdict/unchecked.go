@@ -155,16 +155,17 @@ func (r *Result) setupGaps() (all []gap) {
 	return slices.Concat(all, r.timerGaps(), r.backlogGaps(), r.serviceErrorGaps(), r.pauseGaps(), r.callGaps())
 }
 
-// sharedKeyGaps returns the losses in e that duplicates of the same key may have hidden, unless a run has shown a loss there.
+// sharedKeyGaps returns the losses and duplicates in e that may have hidden each other under one key, unless the runs have
+// shown both.
 func (r *Result) sharedKeyGaps(e *Effect) []gap {
 	at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Judged() && one.Ambiguous[e.Name] != "" })
-	if at < 0 || e.Lost > 0 {
+	if at < 0 || e.Lost > 0 && e.Doubled > 0 {
 		return nil
 	}
-	name, run := phrase.Shorten(e.Name, judge.MaxName), &r.Tried[at]
-	return []gap{{"losses behind the duplicates in " + name + " (give the records distinct keys)",
-		fmt.Sprintf("In run %d, a duplicate may hide a loss, because several input records have the key %s, and their results in %s "+
-			"cannot be told apart. Give the records in --data distinct keys.", run.N, story.InLine(run.Ambiguous[e.Name]), name)}}
+	name, key := phrase.Shorten(e.Name, judge.MaxName), story.InLine(r.Tried[at].Ambiguous[e.Name])
+	return []gap{{"a loss and a duplicate that cancel in " + name + " (give the records distinct keys)",
+		fmt.Sprintf("A loss and a duplicate can hide each other in %s, because the results of the key %s cannot be told apart. "+
+			"Give the records distinct keys, and let each result name its record.", name, key)}}
 }
 
 // cutWaits returns the runs of the verdict in which oncelog did not wait for a commit that could have lost records.

@@ -110,9 +110,9 @@ func (r *Result) Admits(w *judge.Wrong) bool {
 }
 
 // Unproven returns sentences on why the expected guarantee, which Fails has accepted, holds only so
-// far: a value differs, a duplicate may hide a loss, untried failures could still break it, a wait was cut short, or an output or
-// the run with bad records was not judged. It returns "" if the guarantee was shown. If expected is "", missing evidence is
-// such a reason too.
+// far: a value differs, a loss and a duplicate may hide each other, untried failures could still break it, a wait was cut short,
+// or an output or the run with bad records was not judged. It returns "" if the guarantee was shown. If expected is "", missing
+// evidence is such a reason too.
 func (r *Result) Unproven(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
@@ -120,7 +120,8 @@ func (r *Result) Unproven(expected Guarantee) string {
 			return fmt.Sprintf("%s differs in run %d, where a record was delivered again. If the value may change, use --ignore.",
 				e.Name, e.DiffersRun)
 		}
-		if gaps := r.sharedKeyGaps(e); len(gaps) > 0 && expected.forbids(judge.Lost) {
+		mayHideHarm := e.Lost == 0 && expected.forbids(judge.Lost) || e.Doubled == 0 && !e.Inferred && expected.forbids(judge.Doubled)
+		if gaps := r.sharedKeyGaps(e); len(gaps) > 0 && mayHideHarm {
 			return gaps[0].text
 		}
 		if expected == "" && (!e.Inferred || e.Lost > 0) && len(e.MissingEvidence) > 0 {

@@ -17,11 +17,6 @@ func (b *Baseline) Replaced(got Texts) (keys []string) {
 	return keys
 }
 
-// TellsApart reports whether key has several results, and Replaced can tell to which input record each belongs.
-func (b *Baseline) TellsApart(key string) bool {
-	return b.distinctRows(key, setOf(b.Unstable...)) != nil
-}
-
 // distinctRows returns the rows of key if it has several, one for each input record, which differ in the fields that they copy.
 // Otherwise it returns nil. It notes in skip whether each of their fields is not copied.
 func (b *Baseline) distinctRows(key string, skip map[string]bool) []row {
@@ -32,7 +27,7 @@ func (b *Baseline) distinctRows(key string, skip map[string]bool) []row {
 	for _, r := range usual {
 		for label := range r.fields {
 			if _, checked := skip[label]; !checked {
-				skip[label] = !b.isCopied(label)
+				skip[label] = !b.Originals && !b.isCopied(label)
 			}
 		}
 		signatures[r.signature(skip)] = true

@@ -3,7 +3,8 @@
 // fields.go splits a text into fields, values.go finds those that differ, numbers.go decides whether a changed number is
 // a duplicate or a loss, order.go compares the order of a key's results, and replaced.go finds a loss behind a duplicate.
 // offsets.go finds the fields that contain an offset, and totals.go the totals that were carried over or started over.
-// initial.go compares rows with those that were there before the program started.
+// initial.go compares rows with those that were there before the program started, and shared.go finds out whether the results
+// of one key can be told apart.
 package values
 
 import (
@@ -26,6 +27,8 @@ type Baseline struct {
 	InitialUnstable []string
 	// LastValues is set if Texts has only the last value of each key of a topic. No field is then taken for a serial id.
 	LastValues bool
+	// Originals is set if the results are the records of a program without input. All their stable fields then identify them.
+	Originals bool
 	// Inputs returns the values of the input records that a key's results come from.
 	Inputs func(key string) []string
 }
