@@ -236,12 +236,12 @@ func checkAble(runs []*verdict.Run) error {
 	return fmt.Errorf("%w: %d runs in a row ended before their failure. In run %d: %s", errUnable, maxUnable, last.N, last.Problem)
 }
 
-// runIfPossible performs run number n of the program under test with the failure f injected. If f needs a second
-// instance of the program and an earlier run has shown that there can be only one, it returns an Untried run instead.
+// runIfPossible performs run number n of the program under test with the failure f injected. It returns an Untried run
+// instead if f needs signals that the system lacks, or a second instance of a program that has shown that there can be only one.
 // A failure at the first step of its kind gets a second attempt if it does not happen, because no other run replaces it.
 func (s *session) runIfPossible(ctx context.Context, n int, f plan.Failure) verdict.Run {
-	if k, err := plan.KindOf(f.Act); err == nil && k.Second && s.single.Load() {
-		return verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried, Problem: "a second instance cannot run beside the first"}
+	if why := s.whyImpossible(f); why != "" {
+		return verdict.Run{N: n, Failure: f, What: f.String(), Outcome: verdict.Untried, Problem: why, Beside: f.IsBeside(&s.Settings)}
 	}
 	dir := s.Store.RunFolder(s.result.Try, n)
 	r := s.noteSecond(s.runOne(ctx, dir, n, f))
@@ -253,6 +253,17 @@ func (s *session) runIfPossible(ctx context.Context, n int, f plan.Failure) verd
 		r = s.noteSecond(s.runOne(ctx, dir, n, f))
 	}
 	return r
+}
+
+// whyImpossible returns why the failure f cannot be tried, or "" if it can.
+func (s *session) whyImpossible(f plan.Failure) string {
+	switch k := f.Kind(); {
+	case k.Signals && s.result.Learned.NoSignals:
+		return verdict.NoSignals
+	case k.Second && s.single.Load():
+		return "a second instance cannot run beside the first"
+	}
+	return ""
 }
 
 // countEnded counts the runs that have ended (are not nil), except for the control run and those beside the verdict.

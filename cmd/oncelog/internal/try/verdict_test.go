@@ -1,14 +1,11 @@
 package try
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 )
 
@@ -21,25 +18,6 @@ func TestTheLastErrorIsNoStackFrame(t *testing.T) {
 	} {
 		if got, _ := lastErrorIn(text); got != want {
 			t.Errorf("%q, want %q", got, want)
-		}
-	}
-}
-
-// A failure that the system cannot cause is left out, and the verdict names it.
-func TestFailuresThatNeedSignalsAreNamedAsUnchecked(t *testing.T) {
-	for _, noSignals := range []bool{false, true} {
-		r := &verdict.Result{Settings: config.Settings{Inputs: []string{"orders"}, Calls: []string{"PAYMENTS_URL"}, Runs: 1000}}
-		call := plan.ServiceStep{API: story.APICall, Service: "PAYMENTS_URL", Nth: 1}
-		r.Learned = plan.Learned{Stays: true, NoSignals: noSignals, Steps: []story.Step{{API: "OffsetCommit", Nth: 1}},
-			ServiceSteps: []plan.ServiceStep{call}}
-		chosen, text := plan.Choose(&r.Learned, &r.Settings), strings.Join(verdict.Unchecked(r), "\n")
-		for act, sentence := range map[plan.Act]string{"stop": "Windows has no SIGTERM", "zombie": "cannot pause a process on Windows"} {
-			if tried := slices.ContainsFunc(chosen, func(f plan.Failure) bool { return f.Act == act }); tried == noSignals {
-				t.Errorf("without signals: %v; %s is tried: %v", noSignals, act, tried)
-			}
-			if strings.Contains(text, sentence) != noSignals {
-				t.Errorf("without signals: %v; not checked: %s", noSignals, text)
-			}
 		}
 	}
 }

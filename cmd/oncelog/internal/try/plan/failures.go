@@ -123,7 +123,7 @@ type Kind struct {
 	once bool
 	// Transactional failures get their input from committed and aborted transactions.
 	Transactional bool
-	// Signals failures pause the program or ask it to end, which Windows cannot do.
+	// Signals failures pause the program or ask it to end, which Windows cannot do. They count as untried there.
 	Signals bool
 	// Closing failures come after all others of the default plan, and closingFailures chooses their step.
 	Closing bool
@@ -135,9 +135,9 @@ type Kind struct {
 	applies func(*story.Step, *Learned, *config.Settings) bool // nil if it always applies
 }
 
-// isTriedAt reports whether the failure k is tried at step, given the program and the system that it runs on.
+// isTriedAt reports whether the failure k fits the program at step.
 func (k *Kind) isTriedAt(step *story.Step, l *Learned, s *config.Settings) bool {
-	return !(k.Signals && l.NoSignals) && (k.applies == nil || k.applies(step, l, s))
+	return k.applies == nil || k.applies(step, l, s)
 }
 
 // Restartable reports whether the program may be killed and restarted. That excludes a producer that does not remember

@@ -24,6 +24,11 @@ func (r *Run) RequireSituation(e *judge.Observation) {
 // LacksSituation reports whether the run was harmless, but is no evidence because its situation did not occur.
 func (r *Run) LacksSituation() bool { return r.Outcome == Missed && r.Lacks != "" }
 
+// NoSignals is the Problem of a run that was left out because its failure needs a signal.
+const NoSignals = "Windows cannot pause a program or ask it to end"
+
+func (r *Run) lacksSignals() bool { return r.Problem == NoSignals }
+
 // runsWithoutSituation returns the number of runs of the verdict that lack their situation. They make it "so far", but never an error.
 //
 // A correct program on a busy machine can cause such a run too.

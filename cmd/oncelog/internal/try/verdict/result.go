@@ -167,5 +167,5 @@ const (
 	Missed  Outcome = "missed"  // the program did not reach the step, or the situation of the failure did not occur
 	Crashed Outcome = "crashed" // the program failed for a reason of its own
 	Late    Outcome = "late"    // it did not finish in time
-	Untried Outcome = "untried" // the budget was used up, or the failure cannot be tried with this program
+	Untried Outcome = "untried" // the budget was used up, or the failure cannot be tried with this program or system
 )

@@ -17,7 +17,7 @@ type Transactions struct {
 	Aborted []string      `json:"aborted,omitempty"` // keys of the aborted records that have a result in it
 	Causes  []judge.Cause `json:"causes,omitempty"`  // of that harm
 
-	lacksSituation bool // Untried: both runs were compared, so --expect holds so far
+	holdsSoFar bool // Untried: each run that the system allows was compared, so --expect does not fail
 }
 
 // SetTransactions sets r.Transactions, if the program reads a topic. After SIGTERM, only a harm counts that no run with plain
@@ -45,9 +45,9 @@ func (r *Result) SetTransactions(planned []plan.Failure) {
 		}
 		if t.Outcome == Kept && (run.Outcome != Kept && run.Outcome != Broken || run.Unfinished) {
 			t.Outcome, t.What = Untried, when+"not checked, because "+run.Problem+"."
-			t.lacksSituation = true
+			t.holdsSoFar = true
 		}
-		t.lacksSituation = t.lacksSituation && (run.LacksSituation() || run.wasCompared())
+		t.holdsSoFar = t.holdsSoFar && (run.LacksSituation() || run.wasCompared() || run.lacksSignals())
 	}
 }
 

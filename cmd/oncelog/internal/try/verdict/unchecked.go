@@ -210,7 +210,7 @@ func (r *Result) pauseGaps() []gap {
 	return nil
 }
 
-// signalGaps returns the failures that were left out because the system has no signals.
+// signalGaps names the failures that count as untried because the system has no signals.
 func (r *Result) signalGaps() (all []gap) {
 	l := &r.Learned
 	if l.NoSignals && l.Stays {

@@ -54,7 +54,7 @@ func (r *Result) Fails(expected Guarantee) string {
 	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.FailsUnfinished() && !one.Beside }); at >= 0 {
 		return fmt.Sprintf("run %d could not be judged after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
 	}
-	if t := r.Transactions; t != nil && t.Outcome == Untried && !t.lacksSituation && r.Settings.TransactionalInput {
+	if t := r.Transactions; t != nil && t.Outcome == Untried && !t.holdsSoFar && r.Settings.TransactionalInput {
 		return fmt.Sprintf("--expect %s is not shown with input from transactions: %s", expected, t.What)
 	}
 	if bad := r.BadRecords; bad != nil && bad.Breaks(expected) {
@@ -160,7 +160,7 @@ func (r *Result) whyUnseen(name string) string {
 		"use a longer --quiet. If it is only for failures, %s.", subject, r.Settings.Patience(), otherwise)
 }
 
-// HowToTryMore returns a sentence, with a leading space, if the user's limits have ended the try early, or else "".
+// HowToTryMore returns a sentence, with a leading space, if the user's limits or the system have left failures out, or else "".
 func (r *Result) HowToTryMore() string {
 	switch {
 	case r.Interrupted():
@@ -169,6 +169,8 @@ func (r *Result) HowToTryMore() string {
 		return " Allow more time with --budget."
 	case r.Settings.Runs > 0 && r.Settings.Runs < r.Planned:
 		return " Raise --runs, or leave it out."
+	case slices.ContainsFunc(r.Tried, func(one Run) bool { return one.lacksSignals() }):
+		return " " + NoSignals + ", so run the try on Linux or macOS."
 	}
 	return ""
 }
