@@ -118,6 +118,9 @@ func (w *confirmation) report(ctx context.Context) (traffic.Report, error) {
 // text describes a commit that is unconfirmed at the end of the wait.
 func (w *confirmation) text(u traffic.Unconfirmed) string {
 	request := fmt.Sprintf("its %s request", u.API)
+	if w.subject.Group != "" && !u.AnyGroup {
+		request += " for group " + w.subject.Group
+	}
 	if u.Rule.ID != "" {
 		request += fmt.Sprintf(", which rule %s (%s) has hit", u.Rule.ID, u.Rule.Act)
 	}

@@ -66,13 +66,14 @@ func (s stage) commitOnce(after time.Duration) {
 func TestAWaitLastsUntilTheClientHasItsResponse(t *testing.T) {
 	t.Parallel()
 	const never, unrepeated = 0, "has not repeated"
+	const failed = "client kgo has seen a failure of its OffsetCommit request for group billing, which rule 1 (lose-response) has hit"
 	for _, c := range []struct {
 		rule        string
 		retry, ends time.Duration
 		note        string
 	}{
 		{"lose-response", time.Second, time.Second, ""},
-		{"lose-response", never, 2 * time.Second, "client kgo has seen a failure of its OffsetCommit request, which rule 1 (lose-response) has hit"},
+		{"lose-response", never, 2 * time.Second, failed},
 		{"lose-response times=2", time.Second, 3 * time.Second, unrepeated},
 		{"lose-response then=hang", 3 * time.Second, 3 * time.Second, ""},
 		{"lose-response then=hang", never, atTimeout, "is still waiting for the response"},
@@ -230,6 +231,23 @@ func TestAWaitLastsUntilALateDuplicateIsStored(t *testing.T) {
 			s.after(c.after+time.Second, func() {}) // the fault must happen before the test ends
 		})
 	}
+}
+
+func TestTheNotesOfGroupsWithOneClientIDDiffer(t *testing.T) {
+	t.Parallel()
+	inPlant(t, "", func(p *plant) {
+		p.start(worker{group: "billing", client: "rdkafka"})
+		p.start(worker{group: "mail", client: "rdkafka", to: "retry"})
+		p.server.Fault(p.T, "delay api=OffsetCommit at=response for=1s per=group")
+		sendOrder(p)
+		p.idle()
+		notes := p.notes.take()
+		for _, group := range []string{"billing", "mail"} {
+			if want := "late response to its OffsetCommit request for group " + group; strings.Count(notes, want) != 1 {
+				t.Errorf("want %q once in the notes %q", want, notes)
+			}
+		}
+	})
 }
 
 func TestAWaitForAMissingGroupFails(t *testing.T) {
