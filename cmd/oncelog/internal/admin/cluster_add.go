@@ -110,7 +110,7 @@ func (j JoinConfig) configure(ctx context.Context, client *kgo.Client) (properti
 		err = checkOneHost(c.running)
 	}
 	if err != nil {
-		return nil, nil, cli.Failed(cli.ExitFailed, "%w\n  In the copy, remove controller.quorum.voters and broker.id, put the new broker's "+
+		return nil, nil, cli.Failed(cli.ExitFailed, "%w.\n  In the copy, remove controller.quorum.voters and broker.id, put the new broker's "+
 			"addresses into listeners and advertised.listeners, and set:\n%s", err, formatProperties(own, "    "))
 	}
 	addresses, err := j.addresses(c)

@@ -112,7 +112,7 @@ func checkOneHost(brokers []*brokerSettings) error {
 		}
 		if len(hosts) > 1 {
 			return fmt.Errorf("the listeners of broker %d have different hosts (%s), but --host is only one\n"+
-				"  Copy the file of that broker instead.", b.id, strings.Join(hosts, ", "))
+				"  Copy the file of that broker instead", b.id, strings.Join(hosts, ", "))
 		}
 	}
 	return nil

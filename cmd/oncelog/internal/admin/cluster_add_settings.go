@@ -131,7 +131,7 @@ func sharedSettings(brokers []*brokerSettings) (map[string]string, error) {
 	for _, b := range brokers {
 		if len(b.withheld) > 0 {
 			return nil, fmt.Errorf("cannot carry over the cluster's TLS, logins or permissions, because this command does not copy %s\n"+
-				"  Copy the file of broker %d instead, with the files that it names. With TLS, the new broker needs a certificate for its host.",
+				"  Copy the file of broker %d instead, with the files that it names. With TLS, the new broker needs a certificate for its host",
 				strings.Join(b.withheld, ", "), b.id)
 		}
 	}
@@ -154,7 +154,7 @@ func sharedSettings(brokers []*brokerSettings) (map[string]string, error) {
 	}
 	if len(conflicts) > 0 {
 		return nil, fmt.Errorf("the running brokers do not agree on the settings of a new one:\n    %s\n"+
-			"  Choose one value for each, and set it everywhere. Or copy the file of the broker whose settings you want.",
+			"  Choose one value for each, and set it everywhere. Or copy the file of the broker whose settings you want",
 			strings.Join(conflicts, "\n    "))
 	}
 	return shared, nil
