@@ -109,7 +109,7 @@ func (b *brokers) restart(ctx context.Context, m *member, killed *Server) (begun
 	if m.victim.Load() != killed {
 		return false, nil
 	}
-	if _, _, err = m.prepare(faultsOf(killed)); err == nil {
+	if _, _, err = m.prepare(killed.faults); err == nil {
 		err = b.rig.Start(m.id)
 	}
 	b.restarts.Go(func() {

@@ -121,7 +121,7 @@ func (b *brokers) anyAlive() (found *Server) {
 // current returns the broker for an operation on the whole cluster: that of s or, if a rule has
 // killed or impaired s, the one of anyAlive.
 func (s *Server) current() *broker.Broker {
-	b := &faultsOf(s).brokers
+	b := &s.faults.brokers
 	if other := b.anyAlive(); other != nil && s.inCluster && (s.stale.Load() || b.all()[s.NodeID()-1].isImpaired()) {
 		return other.Broker
 	}
@@ -137,7 +137,7 @@ func (s *Server) withHolds(own holdFunc) holdFunc {
 		if own != nil {
 			own(ctx, transactionalID, topic, partition)
 		}
-		faultsOf(s).brokers.holds.Await(ctx, s.configuredID(), transactionalID, topic, partition)
+		s.faults.brokers.holds.Await(ctx, s.configuredID(), transactionalID, topic, partition)
 	}
 }
 

@@ -83,7 +83,7 @@ type Server struct {
 
 	host       string // Options.Host
 	properties map[string]string
-	faults     any // see faultsOf
+	faults     *faults
 	closed     atomic.Bool
 	stale      atomic.Bool       // a rule has killed it, and starts another Server in its place
 	inCluster  bool              // the cluster closes faults
@@ -116,7 +116,7 @@ func Start(t testing.TB, options Options) *Server {
 		t.Fatal(err)
 	}
 	s.note = notesTo(t)
-	faultsOf(s).failures.owner = t
+	s.faults.failures.owner = t
 	t.Cleanup(func() {
 		if err := errors.Join(s.noteUnread(), s.Stop()); err != nil {
 			t.Error(err)
@@ -135,8 +135,8 @@ func Open(ctx context.Context, options Options) (*Server, error) {
 	if s.Broker, err = broker.Open(ctx, config); err != nil {
 		return nil, err
 	}
-	faultsOf(s).brokers.add(s.NodeID(), options).server = s
-	faultsOf(s).failures.running = func() *Server { return s }
+	s.faults.brokers.add(s.NodeID(), options).server = s
+	s.faults.failures.running = func() *Server { return s }
 	if err := s.createTopics(ctx, options.Topics); err != nil {
 		return nil, errors.Join(err, s.Stop())
 	}
@@ -179,7 +179,7 @@ func (s *Server) applyProperties(own map[string]string) error {
 		return err
 	}
 	if strictmode.IsOn(s.properties) {
-		faultsOf(s).failures.strict.Store(true)
+		s.faults.failures.strict.Store(true)
 	} else if _, isSet := own[rebalanceDelay]; !isSet {
 		s.properties[rebalanceDelay] = "0"
 	}
@@ -222,20 +222,20 @@ func (s *Server) Dial(ctx context.Context, network, address string) (net.Conn, e
 // Stop closes the broker before the test ends, for example to restart it on the same FS. It may be called more than once.
 func (s *Server) Stop() error {
 	if !s.inCluster {
-		faultsOf(s).failures.explainFailed()
+		s.faults.failures.explainFailed()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
 	if s.inCluster {
 		return s.Close(ctx)
 	}
-	return errors.Join(s.Close(ctx), faultsOf(s).close())
+	return errors.Join(s.Close(ctx), s.faults.close())
 }
 
 // Clear deletes the records of all topics in the broker or its cluster, as broker.Broker.Clear does, and writes its notes
 // to the log of the test. Topics, groups, producers and faults stay, so an application can keep running between two tests.
 func (s *Server) Clear(ctx context.Context) error {
-	faultsOf(s).failures.explainFailed()
+	s.faults.failures.explainFailed()
 	notes, err := s.current().Clear(ctx)
 	for _, note := range notes {
 		s.note(note)
@@ -250,14 +250,14 @@ func (s *Server) Reset(ctx context.Context) error {
 	if !s.ResetAllowed() {
 		return broker.ErrResetDisabled
 	}
-	faultsOf(s).failures.beforeReset()
+	s.faults.failures.beforeReset()
 	if s.Network != nil {
 		s.Network.HealAll()
 	}
 	if disk, ok := s.FS.(*vfs.Err); ok {
 		disk.SetRules()
 	}
-	if err := faultsOf(s).rules.End(ctx); err != nil {
+	if err := s.faults.rules.End(ctx); err != nil {
 		return err
 	}
 	return s.current().Reset(ctx)

@@ -41,7 +41,7 @@ func (c *Cluster) WaitForTransaction(ctx context.Context, id string) (committed 
 
 // WaitForHit waits until a rule has hit, as [Server.WaitForHit] does.
 func (c *Cluster) WaitForHit(ctx context.Context, rule string) error {
-	return faultsOf(c).awaitHit(ctx, rule, c.given.Events)
+	return c.faults.awaitHit(ctx, rule, c.given.Events)
 }
 
 // Records returns the committed records of a topic, as [Server.Records] does. At least one broker must run.

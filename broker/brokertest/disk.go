@@ -29,7 +29,7 @@ func (c *Cluster) Crash(node int32, mode vfs.CrashMode, seed uint64) {
 	}
 	disk := c.disks[node-1].memory
 	if c.Servers[node-1] != nil {
-		memberOf(c, node).cancelRestart()
+		c.member(node).cancelRestart()
 		disk.CrashAfter(0, seed)
 		_ = c.Kill(node) // its disk no longer accepts changes
 	}
@@ -42,9 +42,9 @@ func (c *Cluster) Wipe(node int32) {
 		return
 	}
 	c.disks[node-1] = newDisk()
-	options := *memberOf(c, node).options.Load()
+	options := *c.member(node).options.Load()
 	options.FS = c.disks[node-1].faults
-	memberOf(c, node).options.Store(&options)
+	c.member(node).options.Store(&options)
 }
 
 // hasDisk reports whether the node exists. If not, it fails the test on behalf of the named method.

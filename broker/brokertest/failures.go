@@ -18,13 +18,13 @@ import (
 // a test that shares a broker and adds no fault needs to call it.
 func (s *Server) Explain(t testing.TB) {
 	t.Helper()
-	faultsOf(s).failures.watch(t)
+	s.faults.failures.watch(t)
 }
 
 // Explain explains a failure of the test t, as [Server.Explain] does.
 func (c *Cluster) Explain(t testing.TB) {
 	t.Helper()
-	faultsOf(c).failures.watch(t)
+	c.faults.failures.watch(t)
 }
 
 // failures explains the failures of the tests that use a broker or a cluster.

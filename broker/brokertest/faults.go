@@ -37,7 +37,7 @@ func (s *Server) Fault(t testing.TB, rule string) {
 	ctx, cancel := context.WithTimeout(t.Context(), faultTime)
 	defer cancel()
 	s.Explain(t)
-	id, err := faultsOf(s).add(ctx, s, rule)
+	id, err := s.faults.add(ctx, s, rule)
 	if err != nil {
 		t.Fatalf("fault %q: %v", rule, err)
 	}
@@ -45,7 +45,7 @@ func (s *Server) Fault(t testing.TB, rule string) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(context.Background(), faultTime)
 		defer cancel()
-		notes, err := faultsOf(s).finish(ctx, id)
+		notes, err := s.faults.finish(ctx, id)
 		if err != nil {
 			t.Error(err)
 		}
@@ -98,13 +98,6 @@ type faults struct {
 	logins   ownLogins
 	failures failures
 }
-
-// faultsOf returns the faults of a Server or a Cluster. Their fields hide the type, and this is no method, because the compiler
-// would otherwise instantiate the generic types of the proxy and the rig again after each edit of a user's test.
-func faultsOf(owner interface{ hiddenFaults() any }) *faults { return owner.hiddenFaults().(*faults) }
-
-func (s *Server) hiddenFaults() any  { return s.faults }
-func (c *Cluster) hiddenFaults() any { return c.faults }
 
 // add activates a rule, and returns its id.
 func (f *faults) add(ctx context.Context, s *Server, line string) (id string, err error) {
@@ -180,15 +173,15 @@ func (s *Server) Close(ctx context.Context) error {
 		s.recordKill()
 	}
 	if wasClosed := s.closed.Swap(true); s.inCluster && !wasClosed {
-		return faultsOf(s).brokers.rig.Stop(ctx, s.NodeID())
+		return s.faults.brokers.rig.Stop(ctx, s.NodeID())
 	}
 	return s.Broker.Close(ctx)
 }
 
 // recordKill records that s is being killed, for the check at the end of the test.
 func (s *Server) recordKill() {
-	faultsOf(s).killed.Store(s)
-	faultsOf(s).atKill.Store(faultsOf(s).progress())
+	s.faults.killed.Store(s)
+	s.faults.atKill.Store(s.faults.progress())
 }
 
 // close stops the proxy, if there is one, and reports a kill that no client can have noticed.

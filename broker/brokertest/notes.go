@@ -31,12 +31,12 @@ func notesTo(t testing.TB) func(text string) {
 
 // noteUnread gives a note for each topic that has grown since the last read or wait. It does nothing if s is nil or closed.
 func (s *Server) noteUnread() error {
-	if s == nil || s.closed.Load() || len(faultsOf(s).reads.Topics()) == 0 && !faultsOf(s).steps.HasWaited() {
+	if s == nil || s.closed.Load() || len(s.faults.reads.Topics()) == 0 && !s.faults.steps.HasWaited() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), unreadTime)
 	defer cancel()
-	return awaitOn(s, func(c *await.Cluster) error {
+	return s.await(func(c *await.Cluster) error {
 		for _, topic := range append(c.Reads.Topics(), "") {
 			c.NoteUnread(ctx, topic)
 		}

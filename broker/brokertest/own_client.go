@@ -27,11 +27,11 @@ import (
 // reach returns the options for a client that no fault rule affects. In a cluster, it also works while this broker is down.
 func (s *Server) reach() []kgo.Opt {
 	own := s.Access().Client
-	seeds := append([]string{s.Address()}, faultsOf(s).founders...)
+	seeds := append([]string{s.Address()}, s.faults.founders...)
 	if own.TLS == nil && own.Mechanism == "" {
 		return []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(s.dialReachable)}
 	}
-	options := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(ownclient.WithTLS(faultsOf(s).logins.record(s.dialReachable), own.TLS))}
+	options := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(ownclient.WithTLS(s.faults.logins.record(s.dialReachable), own.TLS))}
 	if own.Mechanism == "" {
 		return options
 	}
@@ -55,7 +55,7 @@ func explainDenial(err error) error {
 // dialReachable is like dialOwn, but fails for a broker that a rule has paused or isolated. The
 // client then turns to the others, and neither waits for that broker nor reads its outdated state.
 func (s *Server) dialReachable(ctx context.Context, network, address string) (net.Conn, error) {
-	rig := &faultsOf(s).brokers.rig
+	rig := &s.faults.brokers.rig
 	for _, b := range rig.Brokers() {
 		state := rig.State(b.NodeID())
 		if state != "" && strings.HasSuffix(address, fmt.Sprint(":", protocol.PortOf(b.Addr()))) {
@@ -72,8 +72,8 @@ func (s *Server) dialOwn(ctx context.Context, network, address string) (net.Conn
 		return nil, err
 	}
 	local := c.LocalAddr().String()
-	faultsOf(s).own.Store(local, true)
-	return &ownConn{c, func() { faultsOf(s).own.Delete(local) }}, nil
+	s.faults.own.Store(local, true)
+	return &ownConn{c, func() { s.faults.own.Delete(local) }}, nil
 }
 
 // An ownConn is a connection of dialOwn.
@@ -124,13 +124,13 @@ func (o *ownLogins) isRefusal(e event.Event) bool {
 
 // clientEvents returns the broker's events without the failed logins of this package, which no client under test has caused.
 func (s *Server) clientEvents() []event.Event {
-	return slices.DeleteFunc(s.Events().Kept(), faultsOf(s).logins.isRefusal)
+	return slices.DeleteFunc(s.Events().Kept(), s.faults.logins.isRefusal)
 }
 
 // ownRefusal returns the reason why the broker last refused a login of this package since the given time, or "".
 func (s *Server) ownRefusal(since time.Time) string {
 	for _, e := range slices.Backward(s.Events().Kept()) {
-		if faultsOf(s).logins.isRefusal(e) && !time.Unix(0, e.At).Before(since) {
+		if s.faults.logins.isRefusal(e) && !time.Unix(0, e.At).Before(since) {
 			return phrase.Printable(e.Reason)
 		}
 	}

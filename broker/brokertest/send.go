@@ -49,7 +49,7 @@ func (s *Server) SendRecords(ctx context.Context, topic string, records ...Recor
 		return err
 	}
 	topics, err := fixture.Send(ctx, &lines, rules, fixture.PlainReport{Events: s.Events().Sink(-1)}, s.reach()...)
-	faultsOf(s).steps.Sent(s.Events(), topics)
+	s.faults.steps.Sent(s.Events(), topics)
 	return explainDenial(err)
 }
 

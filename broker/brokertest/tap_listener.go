@@ -56,21 +56,21 @@ func (l *tapListener) Accept() (net.Conn, error) {
 	c = intercept.Wrap(l.server.Network, l.server.host, c)
 	return &tap{
 		Conn:   c,
-		see:    func(head []byte) { faultsOf(l.server).seeRequest(c, head) },
+		see:    func(head []byte) { l.server.faults.seeRequest(c, head) },
 		divert: func(client func() net.Conn) net.Conn { return l.server.divert(c, client) },
 	}, nil
 }
 
 // divert implements tap.divert for the connection c.
 func (s *Server) divert(c net.Conn, client func() net.Conn) net.Conn {
-	p := faultsOf(s).proxy.Load()
-	if p == nil && faultsOf(s).used.Load() {
+	p := s.faults.proxy.Load()
+	if p == nil && s.faults.used.Load() {
 		return nil
 	}
-	if _, own := faultsOf(s).own.Load(c.RemoteAddr().String()); own {
+	if _, own := s.faults.own.Load(c.RemoteAddr().String()); own {
 		return nil
 	}
-	faultsOf(s).used.Store(true)
+	s.faults.used.Store(true)
 	if p == nil {
 		return nil
 	}

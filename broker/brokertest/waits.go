@@ -21,7 +21,7 @@ import (
 // It fails early if a group has skipped a record. The properties oncelog.idle.quiet.ms and oncelog.idle.ignore set the quiet
 // period, and the groups and topics that are not part of the work.
 func (s *Server) WaitUntilIdle(ctx context.Context) error {
-	return awaitOn(s, func(c *await.Cluster) error { return c.Idle(ctx) })
+	return s.await(func(c *await.Cluster) error { return c.Idle(ctx) })
 }
 
 // WaitFor waits until a group has read all committed records that are in the topics now. If a Fault has affected the
@@ -29,21 +29,21 @@ func (s *Server) WaitUntilIdle(ctx context.Context) error {
 // If the topics have no new records, it first waits 200 ms for one. If they have none at all, it waits
 // until the group exists. It follows a stream processor through its repartition topics.
 func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) error {
-	faultsOf(s).failures.named.Add(group, topics...)
-	return awaitOn(s, func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
+	s.faults.failures.named.Add(group, topics...)
+	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
 }
 
 // WaitForMembers waits until a group has the given number of members, all partitions are assigned, and the members
 // fetch them. If a member has not fetched after 5 to 12 s, it succeeds, and names the member in the log of the test.
 func (s *Server) WaitForMembers(ctx context.Context, group string, members int) error {
-	faultsOf(s).failures.named.Add(group)
-	return awaitOn(s, func(c *await.Cluster) error { return c.Members(ctx, group, members) })
+	s.faults.failures.named.Add(group)
+	return s.await(func(c *await.Cluster) error { return c.Members(ctx, group, members) })
 }
 
 // WaitForTransaction waits until the newest transaction of a transactional id has ended and no longer blocks readers.
 // It reports whether the transaction was committed.
 func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed bool, err error) {
-	err = awaitOn(s, func(c *await.Cluster) (err error) {
+	err = s.await(func(c *await.Cluster) (err error) {
 		committed, err = c.Transaction(ctx, id)
 		return err
 	})
@@ -53,7 +53,7 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 // WaitForHit waits until a rule has hit, so that the test can act at that step of its service. rule
 // is the text that was passed to Fault. At the timeout, the error says what the rule has seen.
 func (s *Server) WaitForHit(ctx context.Context, rule string) error {
-	return faultsOf(s).awaitHit(ctx, rule, s.Events())
+	return s.faults.awaitHit(ctx, rule, s.Events())
 }
 
 func (f *faults) awaitHit(ctx context.Context, rule string, events *event.Ring) error {
@@ -66,8 +66,8 @@ func (f *faults) awaitHit(ctx context.Context, rule string, events *event.Ring) 
 // transactions, and until the timeout if committed records lie behind one.
 // While the test has a Fault, it also waits for the connected groups and for the quiet period of WaitUntilIdle.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
-	faultsOf(s).failures.named.Add("", topic)
-	err = awaitOn(s, func(c *await.Cluster) (err error) {
+	s.faults.failures.named.Add("", topic)
+	err = s.await(func(c *await.Cluster) (err error) {
 		records, err = c.Records(ctx, topic, count)
 		return err
 	})
@@ -94,19 +94,18 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	faultsOf(s).failures.beforeReset()
-	if err := faultsOf(s).rules.End(ctx); err != nil {
+	s.faults.failures.beforeReset()
+	if err := s.faults.rules.End(ctx); err != nil {
 		return err
 	}
 	if err := ready.Replace(ctx, s.current(), s.reach()...); err != nil {
 		return err
 	}
-	faultsOf(s).steps.Loaded(s.Events(), ready.TopicsWithRecords())
+	s.faults.steps.Loaded(s.Events(), ready.TopicsWithRecords())
 	return nil
 }
 
-// awaitOn calls wait with a new client of s. Like faultsOf, it is no method.
-func awaitOn(s *Server, wait func(*await.Cluster) error) error {
+func (s *Server) await(wait func(*await.Cluster) error) error {
 	settings, err := broker.IdleSettingsOf(s.properties)
 	if err != nil {
 		return err
@@ -117,11 +116,11 @@ func awaitOn(s *Server, wait func(*await.Cluster) error) error {
 	}
 	defer client.Close()
 	events := func(context.Context) []event.Event { return s.clientEvents() }
-	tests := await.Tests{IdleSettings: settings, Journal: &faultsOf(s).steps, Events: s.Events()}
+	tests := await.Tests{IdleSettings: settings, Journal: &s.faults.steps, Events: s.Events()}
 	if _, hasOwnEvents := s.properties["oncelog.events"]; hasOwnEvents && s.inCluster {
 		tests.Events = nil // they lack those of the other brokers
 	}
 	return explainDenial(wait(&await.Cluster{
-		Client: client, Note: s.note, Events: events, Faults: &faultsOf(s).rules, Reads: &faultsOf(s).reads, Tests: tests,
+		Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads, Tests: tests,
 	}))
 }

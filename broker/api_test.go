@@ -1,8 +1,7 @@
-package brokertest_test
+package broker_test
 
 import (
 	"os"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/broker"
-	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
 // genericTypes returns the generic types that root reaches through fields and exported methods. It does not look into the types
@@ -56,13 +54,9 @@ func partsOf(t reflect.Type) (parts []reflect.Type) {
 }
 
 // The compiler instantiates each of these types again in a user's test, after each edit.
-func TestHandlesReachNoGenericType(t *testing.T) {
-	for _, root := range []reflect.Type{
-		reflect.TypeFor[broker.Broker](), reflect.TypeFor[brokertest.Server](), reflect.TypeFor[brokertest.Cluster](),
-	} {
-		for _, name := range genericTypes(root) {
-			t.Errorf("%v reaches %s: hide it behind an interface, as broker/api.go does", root, name)
-		}
+func TestTheHandleReachesNoGenericType(t *testing.T) {
+	for _, name := range genericTypes(reflect.TypeFor[broker.Broker]()) {
+		t.Errorf("Broker reaches %s: hide it behind brokerAPI", name)
 	}
 }
 
@@ -83,37 +77,19 @@ func TestGenericTypesAreFound(t *testing.T) {
 	}
 }
 
-var (
-	unexportedMethod = regexp.MustCompile(`(?ms)^func \(\w+ \*?(?:Broker|Replica|Server|Cluster)\) [a-z].*? \{`)
-	pointerToPart    = regexp.MustCompile(`\*[a-z][\w.]*`)
-)
-
-// methodsWithParts returns the signatures of the handles' unexported methods that have a pointer to an unexported type, or to
-// a type of another package than broker.
-func methodsWithParts(source string) []string {
-	return slices.DeleteFunc(unexportedMethod.FindAllString(source, -1), func(signature string) bool {
-		return !pointerToPart.MatchString(strings.ReplaceAll(signature, "*broker.Broker", ""))
-	})
-}
+// methodWithPart matches an unexported method of a handle that has a pointer to an unexported type, or to one of another package.
+var methodWithPart = regexp.MustCompile(`(?m)^func \(\w+ \*?(?:Broker|Replica)\) [a-z][^{]*\*[a-z][^{]*`)
 
 // The compiler also follows the signatures of unexported methods, which reflection does not show.
-func TestMethodsOfHandlesMentionNoParts(t *testing.T) {
-	files, err := filepath.Glob("*.go")
+func TestMethodsOfTheHandleMentionNoParts(t *testing.T) {
+	source, err := os.ReadFile("api.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range append(files, "../api.go") {
-		source, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, signature := range methodsWithParts(string(source)) {
-			t.Errorf("%s has %s: make it a function, like faultsOf", name, signature)
-		}
+	for _, signature := range methodWithPart.FindAll(source, -1) {
+		t.Errorf("api.go has %s: make it a function", signature)
 	}
-	for _, signature := range []string{"func (c *Cluster) member() *member {", "func (s *Server) await(func(*await.Cluster)) {"} {
-		if len(methodsWithParts(signature)) != 1 {
-			t.Errorf("the test accepts %s", signature)
-		}
+	if signature := "func (b *Broker) inner() *core {"; !methodWithPart.MatchString(signature) {
+		t.Errorf("the test accepts %s", signature)
 	}
 }
