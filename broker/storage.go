@@ -61,9 +61,7 @@ func (b *core) openStorage(ctx context.Context, s *settings.Broker) error {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	b.life.allowElections = b.node.HoldElections(replication.PartitionID{TopicID: cluster.MetadataTopicID})
-	if err := b.member.AttachNode(b.node); err != nil {
-		return fmt.Errorf("metadata: %w", err)
-	}
+	b.member.AttachNode(b.node)
 	return b.openMetadata(ctx, s, isNew)
 }
 
@@ -71,12 +69,12 @@ func (b *core) openStorage(ctx context.Context, s *settings.Broker) error {
 // is whether the data directory is new.
 func (b *core) openMetadata(ctx context.Context, s *settings.Broker, isNew bool) (err error) {
 	dir := s.LogDirs[0]
-	joins, err := b.member.JoinsExisting(ctx)
+	voters, err := b.member.FirstVoters(ctx)
 	if err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
 	metadata := cluster.Config{
-		NodeID: s.NodeID, Joins: joins, ClusterID: s.ClusterID, Dir: dir, Features: b.cfg.Features,
+		NodeID: s.NodeID, ClusterID: s.ClusterID, Dir: dir, Features: b.cfg.Features,
 		NumPartitions: s.NumPartitions, ReplicationFactor: s.ReplicationFactor, Rules: settings.Rules{Current: b.settings}, Logger: b.logger,
 	}
 	if _, inMemory := b.cfg.FS.(*vfs.Mem); !inMemory || s.FirstProducerID >= 0 {
@@ -86,7 +84,7 @@ func (b *core) openMetadata(ctx context.Context, s *settings.Broker, isNew bool)
 		metadata.Forward, metadata.Fenced = b.forwardChange, b.isFencedOrStopping
 	}
 	if err := b.retryWhileDiskFull(ctx, isNew, func() (err error) {
-		b.metadata, err = cluster.Open(ctx, b.node, b.plan.VoterIDs(), b.cfg.FS, metadata)
+		b.metadata, err = cluster.Open(ctx, b.node, voters, b.cfg.FS, metadata)
 		return err
 	}); err != nil {
 		return fmt.Errorf("metadata: %w", err)

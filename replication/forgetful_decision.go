@@ -59,9 +59,6 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 			all[node] = w
 		}
 	}
-	if replicas == nil {
-		dropOtherFounders(all, q.own)
-	}
 	voters := newestVoters(all, replicas)
 	d := readmissionDecision{term: q.own.term}
 	var best replicaStatus
@@ -101,21 +98,21 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	case 2*intact == len(voters) && led && leader.settled && slices.Contains(voters, self):
 		d.quorum = intactMajority // half could miss a majority of the next or the previous voters, but this leader rules those out
 	case best.lastIndex == 0 || best.copying: // a half-copied log names the voters of long ago
+	case replicas == nil && best.lastIndex == 1 && !areAllFounders(all): // the cluster exists, and an election would found a second one
 	case len(d.missing) == 0:
 		d.quorum = allVoters
 	}
 	return d
 }
 
-// dropOtherFounders removes from all the brokers that would found the cluster with other voters than own, if none has more than its
-// first entry. That entry lists the voters, and no leader would replace it, because its index and term are the same in each log.
-func dropOtherFounders(all map[int32]replicaStatus, own replicaStatus) {
-	isFounded := slices.ContainsFunc(slices.Collect(maps.Values(all)), func(w replicaStatus) bool { return w.lastIndex > 1 })
-	if own.lastIndex == 1 && !isFounded {
-		maps.DeleteFunc(all, func(_ int32, w replicaStatus) bool {
-			return w.lastIndex == 1 && !slices.Equal(union(w.voters), union(own.voters))
-		})
+// areAllFounders reports whether each replica in all has written the first entry itself, and has no other.
+func areAllFounders(all map[int32]replicaStatus) bool {
+	for _, w := range all {
+		if w.lastIndex != 1 || w.copying {
+			return false
+		}
 	}
+	return true
 }
 
 // letsVote reports whether the decision lets the replica vote before it has caught up, because there is neither a majority

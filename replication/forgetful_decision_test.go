@@ -28,6 +28,8 @@ func TestDecideReadmission(t *testing.T) {
 	offline := with(intact(4, 9, three...), func(w *replicaStatus) { w.offline = true })
 	halfCopied := with(forgetful(intact(4, 9, 2)), func(w *replicaStatus) { w.copying = true })
 	empty := with(forgetful(intact(1, 1, three...)), func(w *replicaStatus) { w.beganEmpty = true })
+	joining := with(forgetful(intact(0, 0)), func(w *replicaStatus) { w.copying = true })
+	observer := intact(4, 9, three...)
 	settled := with(leads(2, intact(4, 9, 1, 2)), func(w *replicaStatus) { w.settled = true })
 	for _, c := range []struct {
 		name      string
@@ -65,7 +67,8 @@ func TestDecideReadmission(t *testing.T) {
 		{"empty replicas wait for the third", three, replies{2: empty}, noQuorum, 1, 0},
 		{"empty founders wait for the third", nil, replies{2: empty}, noQuorum, 1, 0},
 		{"all founders of a cluster", nil, replies{2: empty, 3: empty}, allVoters, 1, 0},
-		{"a founder with other voters", nil, replies{2: empty, 3: with(empty, func(w *replicaStatus) { w.voters = five })}, noQuorum, 1, 0},
+		{"a voter that joins instead of founding", nil, replies{2: empty, 3: joining}, noQuorum, 1, 0},
+		{"founders beside an observer with entries", nil, replies{2: empty, 3: empty, 4: observer}, noQuorum, 1, 0},
 		{"one empty founder", nil, nil, noQuorum, 1, 0},
 		{"a founder with entries", nil, replies{2: intact(4, 9, three...)}, noQuorum, 4, 0},
 	} {

@@ -32,11 +32,16 @@ func (t *groupTransport) awaitsLeader() bool {
 }
 
 // informantsOf returns the nodes that a replica that may have lost entries must query for their status: all that may be
-// voters of the Raft group g.
+// voters of the Raft group g. For the metadata, that is each peer, because no other source lists its replicas.
 func (p *Partition) informantsOf(g *group) []int32 {
 	g.transport.mu.Lock()
 	informants := slices.Clone(g.transport.informants)
 	g.transport.mu.Unlock()
+	if p.replicas() == nil && p.node.mesh != nil {
+		for _, peer := range p.node.mesh.Peers() {
+			informants = append(informants, peer.Node())
+		}
+	}
 	return union(informants, p.Voters(), p.replicas())
 }
 
@@ -100,9 +105,8 @@ func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 // and what the operator can do.
 func (p *Partition) warnOfWait(missing []int32) {
 	if p.replicas() == nil {
-		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters. A new cluster needs all that "+
-			"controller.quorum.voters names, each with the same list: start them, or correct that setting. If a voter with data will not return, see "+
-			manual.URL+"guides/operating.md#two-of-three-copies-of-the-metadata-are-lost", "not_responding", missing)
+		p.logger.Warn("this broker has no complete copy of the metadata, and waits for the voters that have one: start all brokers. "+
+			"Only if their disks are lost, see "+manual.URL+"guides/operating.md#if-the-metadata-is-lost", "not_responding", missing)
 		return
 	}
 	p.logger.Warn("this replica waits for replicas that have the partition's data; "+

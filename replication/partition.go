@@ -47,8 +47,7 @@ type Spec struct {
 	// replicas remember the group's term, the group continues above LostTerm, so that its leader epoch does not fall.
 	LostTerm uint64
 	// Replicas lists the nodes that hold the partition according to the cluster's metadata, the preferred leader first;
-	// SetPreferred updates it. A replica that may have lost entries queries them. Nil means that the group founds a
-	// cluster, so empty founders wait only 5 s for a missing one.
+	// SetPreferred updates it. A replica that may have lost entries queries them. It is nil for the metadata's own group.
 	Replicas []int32
 	// Recovery identifies the group's most recent unclean recovery.
 	Recovery Recovery

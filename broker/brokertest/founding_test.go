@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -207,12 +209,22 @@ func TestEmptyVotersWaitForTheOneWithTheData(t *testing.T) {
 		s.replaceDisk(2)
 		log.take()
 		s.wantNoStart(1, 2)
-		if lines := log.take(); strings.Count(lines, "not_responding=[3]") != 2 || !strings.Contains(lines, "A new cluster needs all") {
+		if lines := log.take(); !bothName(lines, "not_responding=[3]") || !strings.Contains(lines, "A new cluster needs all") {
 			s.Errorf("both brokers must name the missing voter:\n%s", lines)
 		}
 		s.judge()
 		s.wantView("3 brokers, topics [t]", 1, 2, 3)
 	})
+}
+
+// bothName reports whether the brokers 1 and 2 each have a line with text in a log.
+func bothName(lines, text string) bool {
+	var first, second bool
+	for line := range strings.Lines(lines) {
+		first = first || strings.Contains(line, text) && strings.Contains(line, "node=1")
+		second = second || strings.Contains(line, text) && strings.Contains(line, "node=2")
+	}
+	return first && second
 }
 
 func TestOnlyTheFirstStartNeedsAllVoters(t *testing.T) {
@@ -269,17 +281,62 @@ func TestFoundersWithDifferentVotersWait(t *testing.T) {
 	})
 }
 
-// startWithVoters starts a broker on each disk, and stops all after half a minute. It returns how many had started. voters has
-// one list for all, or one for each. The nth of a list has the address of the nth broker.
+// A voter's disk is replaced, and its first start has a wrong list. After the list is corrected, any two voters must serve.
+func TestAWrongListOfVotersLeavesNoTrace(t *testing.T) {
+	right := []int32{1, 2, 3}
+	for _, first := range [][]int32{right, {1, 2, 3, 4}, {1, 2, 3, 4, 5}, {2, 3}, {3}} {
+		t.Run(fmt.Sprint(first), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network, disks := memnet.New(), []vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()}
+				startWithVoters(t, network, disks, right)
+				disks[2] = vfs.NewMem()
+				if ready := startWithVoters(t, network, disks, right, right, first); ready != 3 {
+					t.Errorf("%d brokers start beside the new disk", ready)
+				}
+				for _, down := range []int{1, 0} { // in one of the pairs, broker 3 has the longer log
+					pair := slices.Clone(disks)
+					pair[down] = nil
+					if ready := startWithVoters(t, network, pair, right); ready != 2 {
+						t.Errorf("%d brokers start without broker %d", ready, down+1)
+					}
+				}
+			})
+		})
+	}
+}
+
+// Two voters write their first entry, and the third fails before the first election. The others then go on without it.
+func TestTheVotersCanBeCorrectedAfterTheFirstEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		failing := vfs.NewErr(vfs.NewMem())
+		failing.SetRules(vfs.Rule{Op: vfs.OpMkdir, Pattern: path.Base(metadataDir), Error: vfs.EIO})
+		network, disks := memnet.New(), []vfs.FS{vfs.NewMem(), vfs.NewMem(), failing}
+		if ready := startWithVoters(t, network, disks, []int32{1, 2, 3}); ready != 0 {
+			t.Errorf("%d brokers have started without the third", ready)
+		}
+		if _, err := disks[0].Stat(metadataDir); err != nil {
+			t.Errorf("broker 1 has written no first entry: %v", err)
+		}
+		if ready := startWithVoters(t, network, disks[:2], []int32{1, 2}); ready != 2 {
+			t.Errorf("%d brokers have started after the correction", ready)
+		}
+	})
+}
+
+// startWithVoters starts a broker on each disk that is not nil, and stops all after half a minute. It returns how many had started.
+// voters has one list for all, or one for each.
 func startWithVoters(t *testing.T, network *memnet.Network, disks []vfs.FS, voters ...[]int32) int {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	var ready atomic.Int32
 	var starts sync.WaitGroup
 	for i, disk := range disks {
-		node, addresses := int32(i+1), map[int32]string{}
-		for at, id := range voters[i%len(voters)] {
-			addresses[id] = fmt.Sprint("127.0.0.1:", 9191+at)
+		if disk == nil {
+			continue
+		}
+		node, list, addresses := int32(i+1), voters[i%len(voters)], map[int32]string{}
+		for at, id := range list {
+			addresses[id] = fmt.Sprint("127.0.0.1:", 9190+list[0]+int32(at)) // a mistyped id has the address of the right one
 		}
 		properties := quorum.Settings(node, fmt.Sprint("PLAINTEXT://127.0.0.1:", 9091+i), fmt.Sprint("127.0.0.1:", 9191+i), addresses)
 		properties["cluster.id"] = "shop"
@@ -299,12 +356,24 @@ func startWithVoters(t *testing.T, network *memnet.Network, disks []vfs.FS, vote
 	return int(ready.Load())
 }
 
-func TestAClusterOfOneBrokerStartsWithoutAWait(t *testing.T) {
+func TestAClusterOfATestStartsWithoutAWait(t *testing.T) {
+	for _, brokers := range []int{1, 3, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			began, log := time.Now(), new(journal)
+			brokertest.StartCluster(t, brokers, brokertest.Options{Logger: log.logger()})
+			if took, warnings := time.Since(began), log.take(); took >= time.Second || warnings != "" {
+				t.Errorf("the start of %d brokers took %v, and warned %q", brokers, took, warnings)
+			}
+		})
+	}
+}
+
+func TestSeveralFoundersWaitForTheirClusterToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, log := time.Now(), new(journal)
-		brokertest.StartCluster(t, 1, brokertest.Options{Logger: log.logger()})
-		if took, warnings := time.Since(began), log.take(); took >= time.Second || warnings != "" {
-			t.Errorf("the start took %v, and warned %q", took, warnings)
+		began := time.Now()
+		brokertest.StartCluster(t, 3, brokertest.Options{Properties: map[string]string{quorum.FoundingWait: "3000"}})
+		if took := time.Since(began).Truncate(time.Second); took != 3*time.Second {
+			t.Errorf("the start took %v", took)
 		}
 	})
 }

@@ -101,7 +101,7 @@ func (m *member) start(ctx context.Context, faults *faults) (*Server, error) {
 	case isFirst:
 		_, err = m.brokers.rig.Open(ctx, config)
 	default:
-		err = m.brokers.rig.Reopen(ctx, m.id)
+		err = m.brokers.rig.Reopen(ctx, m.id, config.Properties)
 	}
 	return m.alive(), err
 }

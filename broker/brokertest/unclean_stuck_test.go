@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -213,26 +212,8 @@ func TestMetadataContinuesFromACopy(t *testing.T) {
 		s.write("on all", 1)
 		time.Sleep(3 * time.Second)
 		s.must(s.Kill(3))
-		s.must(s.Stop(2))
-		s.Wipe(2)
-		s.must(s.Stop(1))
-		const metadata = "data/00000000000000000000000000000001-0"
-		s.must(s.Faults(2).MkdirAll(metadata, 0o700))
-		files, err := s.Faults(1).ReadDir(metadata)
-		s.must(err)
-		for _, file := range files {
-			s.copyFile(1, 2, metadata+"/"+file.Name())
-		}
-		s.copyFile(1, 2, "data/raft.slots")
-		var both sync.WaitGroup
-		for _, node := range []int32{1, 2} {
-			both.Go(func() {
-				if err := s.Start(s.Context(), node); err != nil {
-					s.Error(err)
-				}
-			})
-		}
-		both.Wait()
+		s.copyMetadata(1, 2)
+		s.startWithin(time.Minute, 1, 2)
 		s.must(s.electUnclean())
 		s.write("after the election", 1)
 		s.wantHeld(1)

@@ -145,7 +145,9 @@ func (m *member) openOnce(ctx context.Context) error {
 	case m.alive() != nil:
 		return nil
 	}
-	b, err := broker.Open(ctx, m.config)
+	config := m.config
+	config.Properties = m.properties
+	b, err := broker.Open(ctx, config)
 	if err == nil {
 		m.set(b)
 	}
@@ -153,7 +155,7 @@ func (m *member) openOnce(ctx context.Context) error {
 }
 
 // reopen implements Rig.Reopen.
-func (m *member) reopen(ctx context.Context) error {
+func (m *member) reopen(ctx context.Context, properties map[string]string) error {
 	m.cancelStart()
 	m.mu.Lock()
 	m.start = nil // AwaitServing must not return its error any more
@@ -161,6 +163,7 @@ func (m *member) reopen(ctx context.Context) error {
 	m.lifecycle.Lock()
 	defer m.lifecycle.Unlock()
 	defer m.suspendDiskFaultsAfter(ctx)()
+	m.properties = properties
 	return m.openOnce(ctx)
 }
 

@@ -74,13 +74,14 @@ func (r *Rig) Stop(ctx context.Context, node int32) error {
 	return m.stop(ctx)
 }
 
-// Reopen is like Start, but returns when the broker serves, or with the error of its one attempt.
-func (r *Rig) Reopen(ctx context.Context, node int32) error {
+// Reopen is like Start, but returns when the broker serves, or with the error of its one attempt. From now on, the broker starts
+// with properties, which must have the same node id and addresses as before.
+func (r *Rig) Reopen(ctx context.Context, node int32, properties map[string]string) error {
 	m, err := r.find(node)
 	if err != nil {
 		return err
 	}
-	return m.reopen(ctx)
+	return m.reopen(ctx, properties)
 }
 
 // Ended reports whether the broker is not running.

@@ -49,6 +49,8 @@ type member struct {
 	isolated  gate          // of those with other brokers
 	lifecycle iomutex.Mutex // held while the broker is started or stopped
 
+	properties map[string]string // replace those of config at a start; guarded by lifecycle
+
 	mu     sync.Mutex     // guards the fields below
 	broker *broker.Broker // nil while it is not running
 	faults []*diskFault
@@ -69,6 +71,7 @@ func (r *Rig) Open(ctx context.Context, config broker.Config) (*broker.Broker, e
 		m.installHooks(&config)
 	}
 	m.config = config
+	m.properties = config.Properties
 	m.config.ClientsWait = false // after a restart, it serves clients immediately
 	b, err := broker.Open(ctx, config)
 	if err != nil {

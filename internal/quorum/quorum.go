@@ -9,6 +9,10 @@ import (
 	"strings"
 )
 
+// FoundingWait is the setting for how long an empty voter waits for an existing cluster. A program that starts all brokers of a
+// new cluster itself sets it to 0.
+const FoundingWait = "oncelog.founding.wait.ms"
+
 // Settings returns the node id, the listeners and the quorum of a broker. clients is its listener
 // for clients, as NAME://host:port, and controller is the address at which it listens for other
 // brokers. voters has the controller addresses of the cluster's first brokers, by node id; any

@@ -18,7 +18,7 @@ func Example() {
 		panic(err)
 	}
 	defer node.Close(ctx)
-	metadata, err := cluster.Open(ctx, node, nil, fs, cluster.Config{NodeID: 1, Dir: "data"})
+	metadata, err := cluster.Open(ctx, node, []int32{1}, fs, cluster.Config{NodeID: 1, Dir: "data"})
 	if err != nil {
 		panic(err)
 	}

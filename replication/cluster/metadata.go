@@ -45,8 +45,6 @@ const (
 // Config holds the settings of a Metadata. Zero values select the defaults.
 type Config struct {
 	NodeID int32
-	// Joins means that the cluster already exists; see JoinBroker.
-	Joins bool
 	// ClusterID is the id of the cluster if this node founds it. If it is empty, a random one is used.
 	ClusterID string
 	// Dir is the directory of the state file, on the operating system's file system. If it is empty, there is no state

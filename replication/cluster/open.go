@@ -13,18 +13,14 @@ import (
 // Open opens the metadata partition on node, and returns the Metadata on top of it. Closing the node closes the
 // partition; close the Metadata first.
 //
-// voters lists the nodes that create the metadata's Raft group. If it is empty, this node creates it alone, unless it
-// joins an existing cluster (Config.Joins). fs is the file system of cfg.Dir; there is a state file only on the
-// operating system's.
+// voters lists the nodes that create the metadata's Raft group, if the log is empty. Without voters, this node joins an
+// existing cluster; see JoinBroker. fs is the file system of cfg.Dir; there is a state file only on the operating system's.
 func Open(ctx context.Context, node *replication.Node, voters []int32, fs vfs.FS, cfg Config) (*Metadata, error) {
-	if len(voters) == 0 && !cfg.Joins {
-		voters = []int32{cfg.NodeID}
-	}
 	p, err := node.OpenPartition(ctx, replication.Spec{
 		ID:      replication.PartitionID{TopicID: MetadataTopicID},
 		Topic:   MetadataTopic,
 		Voters:  voters,
-		Joins:   cfg.Joins,
+		Joins:   len(voters) == 0,
 		Existed: true, // this node cannot rule that out before it has asked the others
 		Log:     log.Config{Retention: log.Unlimited, RetentionBytes: log.Unlimited},
 		Prompt:  true, // a node that requested a change waits until it has applied it

@@ -28,7 +28,7 @@ func runNode(t *testing.T, fs vfs.FS, dir string) {
 			t.Fatal(err)
 		}
 		defer func() { wantErr(t, node.Close(context.WithoutCancel(t.Context())), nil) }()
-		m, err := Open(t.Context(), node, nil, fs, Config{NodeID: 1, Dir: dir})
+		m, err := Open(t.Context(), node, []int32{1}, fs, Config{NodeID: 1, Dir: dir})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +63,7 @@ func TestPowerLossTakesNoGrantBack(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			m, err := Open(t.Context(), node, nil, disk, Config{NodeID: 1, Dir: "data"})
+			m, err := Open(t.Context(), node, []int32{1}, disk, Config{NodeID: 1, Dir: "data"})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -211,6 +211,13 @@ func (m *Mesh) Peers() []*Peer {
 	return slices.Collect(maps.Values(m.peers))
 }
 
+// Redial makes all links that are disconnected dial again immediately, skipping their backoff.
+func (m *Mesh) Redial() {
+	for _, p := range m.Peers() {
+		p.redial()
+	}
+}
+
 // NodeID returns the id of this node.
 func (m *Mesh) NodeID() int32 { return m.cfg.NodeID }
 

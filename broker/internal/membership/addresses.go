@@ -31,6 +31,17 @@ func (m *Member) knownNodes() map[int32]string {
 	return m.known
 }
 
+// ofVoters returns a new map with those of addresses that belong to the metadata's present voters.
+func (m *Member) ofVoters(addresses map[int32]string) map[int32]string {
+	kept := map[int32]string{}
+	for _, node := range m.metadata.Group().Voters() {
+		if address, ok := addresses[node]; ok {
+			kept[node] = address
+		}
+	}
+	return kept
+}
+
 // isKnownNode reports whether node is this node or one whose address it knows.
 func (m *Member) isKnownNode(node int32) bool {
 	_, met := m.knownNodes()[node]
@@ -45,11 +56,25 @@ func (m *Member) setKnownNodes(nodes map[int32]string) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if maps.Equal(m.known, nodes) {
+	m.setKnownNodesLocked(nodes)
+}
+
+// addKnownNodes adds those of nodes whose addresses this one does not know yet, and saves all as setKnownNodes does.
+func (m *Member) addKnownNodes(nodes map[int32]string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := maps.Clone(nodes)
+	maps.Copy(all, m.known)
+	m.setKnownNodesLocked(all)
+}
+
+func (m *Member) setKnownNodesLocked(nodes map[int32]string) {
+	if m.isSaved && maps.Equal(m.known, nodes) {
 		return
 	}
 	m.node.SetPeers(nodes)
 	m.known = nodes
+	m.isSaved = true
 	if err := rememberNodes(m.cfg.FS, m.dir, nodes); err != nil {
 		m.cfg.Logger.Warn("could not store the addresses of the other brokers; a restart may need controller.quorum.bootstrap.servers",
 			"error", err)

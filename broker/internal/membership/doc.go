@@ -3,7 +3,7 @@
 //
 //	member.go                has the state, and the steps of a start
 //	owner_file.go            reads and writes oncelog.json
-//	first_broker.go          decides whether an empty broker founds a cluster or joins one
+//	founder.go               has the rule by which an empty broker founds a cluster or joins one
 //	join.go                  sends and accepts requests to join
 //	addresses.go             tracks the addresses of the other brokers; contact.go reports which of them are alive
 //	founding.go              identifies a cluster's history; founding_guard.go rejects brokers with another

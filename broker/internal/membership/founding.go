@@ -16,6 +16,9 @@ import (
 // distinguishes them: it contains the founding time and a random key, is the same on all replicas, and is never
 // deleted.
 
+// firstEntryTerm is the term of the log's first entry, which lists the first voters. No leader has that term.
+const firstEntryTerm = 1
+
 // A founding identifies the history that a broker's metadata log belongs to. Brokers exchange
 // it when they connect (docs/internals/format/peer.md).
 type founding struct {
@@ -23,6 +26,8 @@ type founding struct {
 	Time      int64        `json:"time,omitempty"` // that batch's timestamp, in ms
 	Term      uint64       `json:"term,omitempty"` // that batch's Raft term
 	Committed bool         `json:"committed,omitempty"`
+	// Voters is the sorted list in the log's first entry, or the list that a founder would write there (founder.go).
+	Voters []int32 `json:"voters,omitempty"`
 
 	// These fields are set until the first batch is known to be committed.
 	LastTerm uint64 `json:"lastTerm,omitempty"` // the term of the last entry
@@ -35,6 +40,14 @@ type founding struct {
 func readFounding(p *replication.Partition, self int32, applied bool) (founding, error) {
 	l := p.Log()
 	f := founding{LastTerm: l.LastTerm(), Leads: p.Leadership().Leader == self}
+	if f.LastTerm == 0 {
+		return f, nil
+	}
+	var err error
+	f.Voters, err = p.FirstVoters()
+	if err != nil {
+		return f, fmt.Errorf("read the first entry of the metadata: %w", err)
+	}
 	end := l.EndOffset()
 	if end == 0 {
 		return f, nil
@@ -52,16 +65,26 @@ func readFounding(p *replication.Partition, self int32, applied bool) (founding,
 	f.Time, f.Term = first.MaxTimestamp(), uint64(first.LeaderEpoch())
 	// A leader appends the second batch only after the first is committed.
 	if applied || end > first.NextOffset() || slices.Equal(p.Voters(), []int32{self}) {
-		return founding{ID: f.ID, Time: f.Time, Term: f.Term, Committed: true}, nil
+		return founding{ID: f.ID, Time: f.Time, Term: f.Term, Committed: true, Voters: f.Voters}, nil
 	}
 	return f, nil
 }
+
+// hasFirstEntry reports whether Voters comes from the first entry of a log.
+func (f founding) hasFirstEntry() bool { return len(f.Voters) > 0 && (f.Committed || f.LastTerm > 0) }
+
+// isUndecided reports whether f describes a founder that has neither written the first entry nor joined a cluster.
+func (f founding) isUndecided() bool { return len(f.Voters) > 0 && !f.hasFirstEntry() }
 
 // conflicts reports whether two brokers whose metadata logs begin as f and other describe have incompatible histories,
 // and so must not exchange Raft requests. It is symmetric.
 func (f founding) conflicts(other founding) bool {
 	switch {
-	case f.ID == other.ID || !f.Committed && !other.Committed:
+	case f.ID == other.ID && f.ID != cluster.UUID{}:
+		return false
+	case f.hasFirstEntry() && other.hasFirstEntry() && !slices.Equal(f.Voters, other.Voters):
+		return true
+	case !f.Committed && !other.Committed:
 		return false
 	case f.Committed && other.Committed:
 		return true
@@ -79,10 +102,10 @@ func (f founding) canFollow(committed founding) bool {
 	return f.LastTerm < committed.Term || f.LastTerm == committed.Term && f.ID == cluster.UUID{} && !f.Leads
 }
 
-// String returns the id and time of the metadata log's first batch, for messages, or "not complete" if there is no such batch.
+// String returns the id and time of the metadata log's first batch, for messages, or its first voters if there is no such batch.
 func (f founding) String() string {
 	if f.ID == (cluster.UUID{}) {
-		return "not complete"
+		return fmt.Sprint("not complete, with the voters ", f.Voters)
 	}
 	return fmt.Sprintf("%s at %s", f.ID, time.UnixMilli(f.Time).UTC().Format(time.RFC3339))
 }

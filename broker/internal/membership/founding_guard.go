@@ -5,19 +5,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/oncelog/oncelog/broker/internal/settings"
+	"github.com/oncelog/oncelog/internal/manual"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
 // errOtherFounding is the error for a broker whose cluster was founded separately.
 var errOtherFounding = errors.New("two clusters were founded with the same cluster.id, and their data cannot be merged. " +
-	"Stop the brokers of the cluster that you give up, and start them with empty data directories: they then join the other one")
+	"Stop the brokers of the cluster that you give up, and start them with empty data directories. See " +
+	manual.URL + "guides/operating.md#if-the-metadata-is-lost")
 
 const (
 	// conflictLogInterval is the minimum time between two log lines about rejecting the same broker.
@@ -32,13 +34,14 @@ type introduction struct {
 	Founding founding `json:"founding"`
 	// Claims reports whether the sender's cluster has a controller, and has a broker with the receiver's node id.
 	Claims bool `json:"claims,omitempty"`
+	// Addresses has those of the present voters, by id, if the founding is committed. A broker that has lost its log needs them
+	// to elect a controller, and its configuration may name only voters that were replaced.
+	Addresses map[int32]string `json:"addresses,omitempty"`
 }
 
 // A foundingGuard prevents connections between brokers of different foundings. It implements transport.Introducer.
 type foundingGuard struct {
 	member    *Member
-	opened    chan struct{}            // closed when the metadata is open
-	callers   chan settings.Voter      // holds a broker of an existing cluster that dialed this one as its peer
 	displaced chan struct{}            // closed when another cluster has the better claim to this broker
 	committed atomic.Pointer[founding] // this broker's founding, once it is committed
 
@@ -56,33 +59,42 @@ type followedFounding struct {
 }
 
 func newFoundingGuard(m *Member) *foundingGuard {
-	return &foundingGuard{
-		member: m, opened: make(chan struct{}), callers: make(chan settings.Voter, 1), displaced: make(chan struct{}),
-		logged: map[int32]time.Time{},
-	}
+	return &foundingGuard{member: m, displaced: make(chan struct{}), logged: map[int32]time.Time{}}
 }
 
 // own returns the introduction that this broker sends when it connects to the node to: the identity of its metadata
-// history, and whether its cluster has a controller and counts that node as a member. It blocks until the metadata is
-// open.
+// history, and whether its cluster has a controller and counts that node as a member. It blocks as awaitMetadata does.
 func (g *foundingGuard) own(ctx context.Context, to int32) (introduction, error) {
-	select {
-	case <-g.opened:
-	case <-ctx.Done():
-		return introduction{}, fmt.Errorf("this broker is starting: %w", transport.ErrUnreachable)
+	m := g.member
+	isOpen, err := m.awaitMetadata(ctx)
+	if err != nil {
+		return introduction{}, err
 	}
-	group := g.member.metadata.Group()
-	_, member := g.member.addressesIn(g.member.image())[to]
+	if !isOpen {
+		return introduction{Founding: founding{Voters: m.founder.voters}}, nil
+	}
+	f, err := g.ownFounding()
+	if err != nil || !f.Committed {
+		return introduction{Founding: f}, err
+	}
+	group := m.metadata.Group()
+	_, isMember := m.addressesIn(m.image())[to]
 	leadership := group.Leadership()
-	claims := member && g.member.Served(leadership) && (!leadership.Ready || !group.Fenced())
+	claims := isMember && m.Served(leadership) && (!leadership.Ready || !group.Fenced())
+	return introduction{Founding: f, Claims: claims, Addresses: m.ofVoters(m.knownNodes())}, nil
+}
+
+// ownFounding returns the founding of this broker, whose metadata must be open.
+func (g *foundingGuard) ownFounding() (founding, error) {
 	if f := g.committed.Load(); f != nil {
-		return introduction{*f, claims}, nil
+		return *f, nil
 	}
-	f, err := readFounding(group, g.member.nodeID(), g.member.image().ClusterID != "")
+	m := g.member
+	f, err := readFounding(m.metadata.Group(), m.nodeID(), m.image().ClusterID != "")
 	if f.Committed {
 		g.committed.Store(&f)
 	}
-	return introduction{f, claims && f.Committed}, err
+	return f, err
 }
 
 // Introduce returns the JSON that this broker sends when it connects to the node to: the identity of its metadata
@@ -105,20 +117,29 @@ func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction)
 	if err := json.Unmarshal(other.Body, &theirs); err != nil {
 		return fmt.Errorf("introduction of the broker at %s: %w", other.Address, err)
 	}
-	if other.Inbound && theirs.Founding.Committed {
-		g.noteCaller(other)
-	}
 	own, err := g.own(ctx, other.Node)
 	if err != nil {
 		return err
 	}
-	if !own.Founding.conflicts(theirs.Founding) {
-		if !own.Founding.Committed && theirs.Founding.Committed {
-			return g.follow(other.Node, theirs.Founding)
-		}
-		return nil
+	if own.Founding.conflicts(theirs.Founding) {
+		return g.refuse(other, own, theirs)
 	}
-	err = fmt.Errorf("the broker at %s has the founding %v, this broker has %v: %w", other.Address, theirs.Founding, own.Founding,
+	if !own.Founding.Committed && theirs.Founding.Committed {
+		if err := g.follow(other.Node, theirs.Founding); err != nil {
+			return err
+		}
+	}
+	g.learnAddresses(other, own, theirs)
+	if own.Founding.isUndecided() {
+		g.member.founder.hear(other.Node, theirs.Founding)
+		return errStarting
+	}
+	return nil
+}
+
+// refuse returns the error for a broker of another founding. If that has the better claim to this broker, it displaces it.
+func (g *foundingGuard) refuse(other transport.Introduction, own, theirs introduction) error {
+	err := fmt.Errorf("the broker at %s has the founding %v, this broker has %v: %w", other.Address, theirs.Founding, own.Founding,
 		errOtherFounding)
 	g.logRefusal(other.Node, err)
 	if other.Inbound && own.yieldsTo(theirs) {
@@ -127,25 +148,35 @@ func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction)
 	return err
 }
 
+// learnAddresses connects this broker to another one with a committed founding, and to the voters that this one names. A broker
+// with a committed founding of its own adds only the voters in its log; it lacks their addresses if an operator has copied that
+// log. It does nothing after a request to an address, because this broker may not be a member yet.
+func (g *foundingGuard) learnAddresses(other transport.Introduction, own, theirs introduction) {
+	if other.Node < 0 || !theirs.Founding.Committed {
+		return
+	}
+	nodes := map[int32]string{}
+	maps.Copy(nodes, theirs.Addresses)
+	nodes[other.Node] = other.Address
+	if own.Founding.Committed {
+		nodes = g.member.ofVoters(nodes)
+	}
+	g.member.addKnownNodes(nodes)
+}
+
 // yieldsTo reports whether the broker that own describes must stop serving clients because a broker of a separately
 // created cluster has dialed it and claims it as a member. If both clusters work and claim each other's broker, the
-// older one continues.
+// older one continues. A broker with only its first entry has nothing to lose, so it yields to any committed founding.
 func (own introduction) yieldsTo(dialer introduction) bool {
+	if own.Founding.LastTerm == firstEntryTerm {
+		return dialer.Founding.Committed
+	}
 	return dialer.Claims && (!own.Claims || dialer.Founding.Time < own.Founding.Time)
 }
 
 // isOnlyVoter reports whether this broker is the only voter of the metadata's Raft group.
 func (m *Member) isOnlyVoter() bool {
 	return slices.Equal(m.metadata.Group().Voters(), []int32{m.nodeID()})
-}
-
-// noteCaller records a broker that has dialed this one, which ends an empty broker's startup wait for an existing
-// cluster (awaitExistingCluster). It does not block.
-func (g *foundingGuard) noteCaller(other transport.Introduction) {
-	select {
-	case g.callers <- settings.Voter{ID: other.Node, Address: other.Address}:
-	default: // one is enough
-	}
 }
 
 // follow records that this broker, whose metadata log has no committed first batch, copies from node the metadata

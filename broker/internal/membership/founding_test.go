@@ -11,6 +11,7 @@ import (
 
 func TestWhichFoundingsConflict(t *testing.T) {
 	a, b := cluster.UUID{1}, cluster.UUID{2}
+	two, three := []int32{1, 2}, []int32{1, 2, 3}
 	committed := founding{ID: a, Term: 3, Committed: true}
 	for _, c := range []struct {
 		name       string
@@ -27,6 +28,12 @@ func TestWhichFoundingsConflict(t *testing.T) {
 		{"another batch in the same term", committed, founding{ID: b, Term: 3, LastTerm: 3}, true},
 		{"another leader in the same term", committed, founding{LastTerm: 3, Leads: true}, true},
 		{"a later term without the batch", committed, founding{LastTerm: 4}, true},
+		{"the same first entry", founding{ID: a, Term: 3, Committed: true, Voters: three}, founding{LastTerm: 1, Voters: three}, false},
+		{"another first entry", founding{ID: a, Term: 3, Committed: true, Voters: three}, founding{LastTerm: 1, Voters: two}, true},
+		{"two first entries", founding{LastTerm: 1, Voters: three}, founding{LastTerm: 1, Voters: two}, true},
+		{"another list that is not written", founding{LastTerm: 1, Voters: three}, founding{Voters: two}, false},
+		{"another first entry before the same batch", founding{ID: a, Committed: true, Voters: three},
+			founding{ID: a, Committed: true, Voters: two}, false},
 		{"two batches of a first start", founding{ID: a, Term: 2, LastTerm: 2}, founding{ID: b, Term: 3, LastTerm: 3}, false},
 	} {
 		if got, back := c.one.conflicts(c.other), c.other.conflicts(c.one); got != c.want || back != c.want {
@@ -36,15 +43,18 @@ func TestWhichFoundingsConflict(t *testing.T) {
 }
 
 func TestWhichClusterStopsServing(t *testing.T) {
-	older, newer := founding{Time: 1}, founding{Time: 2}
+	older, newer := founding{Time: 1, Committed: true}, founding{Time: 2, Committed: true}
+	firstEntry := founding{LastTerm: firstEntryTerm}
 	for _, c := range []struct {
 		own, dialer introduction
 		want        bool
 	}{
-		{introduction{newer, false}, introduction{older, false}, false},
-		{introduction{older, false}, introduction{newer, true}, true},
-		{introduction{newer, true}, introduction{older, true}, true},
-		{introduction{older, true}, introduction{newer, true}, false},
+		{introduction{Founding: newer}, introduction{Founding: older}, false},
+		{introduction{Founding: older}, introduction{Founding: newer, Claims: true}, true},
+		{introduction{Founding: newer, Claims: true}, introduction{Founding: older, Claims: true}, true},
+		{introduction{Founding: older, Claims: true}, introduction{Founding: newer, Claims: true}, false},
+		{introduction{Founding: firstEntry}, introduction{Founding: older}, true},
+		{introduction{Founding: firstEntry}, introduction{Founding: firstEntry}, false},
 	} {
 		if got := c.own.yieldsTo(c.dialer); got != c.want {
 			t.Errorf("%+v yields to %+v: %v, want %v", c.own, c.dialer, got, c.want)

@@ -11,7 +11,6 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
-	"github.com/oncelog/oncelog/replication/transport"
 )
 
 // A nodeGate decides which nodes may connect as brokers, beyond TLS and the password of their connection. It has two requirements:
@@ -24,7 +23,6 @@ type nodeGate struct {
 	login    nodeLogin
 	second   *secondListener // nil if it adds no requirement
 	settings *acl.Authorizer // has only super.users; nil without an authorizer
-	opened   chan struct{}   // closed when the metadata, which holds the ACLs, is open
 	closed   bool            // no node is admitted, because the second listener's settings cannot be used
 
 	needsPermission bool // there is an authorizer, and connections are authenticated
@@ -37,7 +35,7 @@ func (m *Member) newNodeGate(s *settings.Broker, stored format) (*nodeGate, erro
 	if err != nil {
 		return nil, err
 	}
-	g := &nodeGate{member: m, endpoint: &server.Endpoint{Name: first.name, Protocol: settings.Plaintext}, opened: make(chan struct{})}
+	g := &nodeGate{member: m, endpoint: &server.Endpoint{Name: first.name, Protocol: settings.Plaintext}}
 	if settings.UsesTLS(first.protocol) {
 		g.endpoint.Protocol = settings.SSL
 	}
@@ -60,7 +58,8 @@ func (m *Member) newNodeGate(s *settings.Broker, stored format) (*nodeGate, erro
 func (g *nodeGate) readSecond(s *settings.Broker, l nodeListenerSettings, stored format) (err error) {
 	m := g.member
 	g.second, err = m.newSecondListener(s, l, g.login)
-	if alone := m.wantedFormat().grown && !stored.hasOtherNodes(); err == nil || !alone {
+	alone := m.wantedFormat().grown && !stored.remembersOthersThan([]int32{s.NodeID})
+	if err == nil || !alone {
 		return err
 	}
 	g.closed = true
@@ -90,12 +89,11 @@ func (g *nodeGate) permit(ctx context.Context, who acl.Subject, refusal error) e
 	if isNode(g.settings, who) {
 		return nil
 	}
-	select {
-	case <-g.opened:
-	case <-ctx.Done():
-		return fmt.Errorf("this broker is starting: %w", transport.ErrUnreachable)
+	isOpen, err := g.member.awaitMetadata(ctx)
+	if err != nil {
+		return err
 	}
-	if g.member.image().ClusterID == "" || !isNode(g.member.cfg.Authorizer.Rules(), who) {
+	if !isOpen || g.member.image().ClusterID == "" || !isNode(g.member.cfg.Authorizer.Rules(), who) {
 		return refusal
 	}
 	return nil

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -30,7 +31,7 @@ const joinSpread = 250 * time.Millisecond
 // AwaitMajority blocks until the Raft group of the cluster metadata has a leader, and meanwhile asks to join the
 // cluster as needed. A leader requires a majority of the voters and, if this node is not a voter, must know this node.
 //
-// Errors: transport.ErrRefused if other nodes reject this one; a TLS error, see WithSharedSettings; that of ctx.
+// Errors: transport.ErrRefused if other nodes reject this one; a TLS error, see WithSharedSettings; that of Conflict; that of ctx.
 func (m *Member) AwaitMajority(ctx context.Context) error {
 	s := m.cfg.Settings
 	if !m.cfg.Plan.Joins {
@@ -41,12 +42,11 @@ func (m *Member) AwaitMajority(ctx context.Context) error {
 	lacksAddresses := len(m.metadata.Group().Voters()) == 0
 	for mustJoin := !m.cfg.Plan.Founds(s.NodeID) || lacksAddresses; ; mustJoin = true {
 		if mustJoin {
-			if err := m.requestJoin(ctx); errors.Is(err, transport.ErrRefused) {
-				return err
-			} else if hasSharedSettings(ctx) && isCertificateError(err) {
-				return fmt.Errorf("the brokers do not accept each other's certificate: it must be valid for their host, and for clients if "+
-					"ssl.client.auth is set, and its CA must be in ssl.truststore.certificates or ssl.truststore.location: %w", err)
-			} else if err != nil {
+			err := m.requestJoin(ctx)
+			if fatal := cmp.Or(m.Conflict(), fatalJoinError(ctx, err)); fatal != nil {
+				return fatal
+			}
+			if err != nil {
 				m.cfg.Logger.Info("this broker is not yet part of the cluster, trying again", "error", err)
 			} else {
 				lacksAddresses = false
@@ -72,6 +72,18 @@ func (m *Member) AwaitMajority(ctx context.Context) error {
 		m.cfg.Logger.Warn("no controller has accepted this broker yet; waiting for a majority of the voters, or for all if the cluster is new",
 			"voters", m.cfg.Plan.VoterAddresses(), "bootstrap_servers", m.cfg.Plan.Bootstrap, "heard", heard)
 	}
+}
+
+// fatalJoinError returns the error that ends the start after requestJoin has returned err, or nil if a retry may help.
+func fatalJoinError(ctx context.Context, err error) error {
+	switch {
+	case errors.Is(err, transport.ErrRefused):
+		return err
+	case hasSharedSettings(ctx) && isCertificateError(err):
+		return fmt.Errorf("the brokers do not accept each other's certificate: it must be valid for their host, and for clients if "+
+			"ssl.client.auth is set, and its CA must be in ssl.truststore.certificates or ssl.truststore.location: %w", err)
+	}
+	return nil
 }
 
 type sharedSettingsKey struct{}

@@ -23,6 +23,9 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
+// errStarting refuses the connection of another node, which then dials again.
+var errStarting = fmt.Errorf("this broker is starting: %w", transport.ErrUnreachable)
+
 // A Config configures a Member.
 type Config struct {
 	Settings   *settings.Broker // as at the start
@@ -39,27 +42,34 @@ type Config struct {
 
 // A Member is one broker's membership in its cluster.
 //
-// A starting broker calls CheckDir, OpenMesh, AttachNode, JoinsExisting, AttachMetadata, AwaitMajority and Run, in this
+// A starting broker calls CheckDir, OpenMesh, AttachNode, FirstVoters, AttachMetadata, AwaitMajority and Run, in this
 // order. The other methods are safe for concurrent use.
 type Member struct {
 	cfg Config
 
-	dir      string
-	stored   format         // the format file, as it was at the start
-	address  string         // where other nodes reach this one; empty for a single broker
-	gate     *nodeGate      // nil if every node may connect
-	guard    *foundingGuard // nil for a single broker
-	node     *replication.Node
+	dir     string
+	stored  format         // the format file, as it was at the start
+	address string         // where other nodes reach this one; empty for a single broker
+	gate    *nodeGate      // nil if every node may connect
+	guard   *foundingGuard // nil for a single broker
+	node    *replication.Node
+
+	founder  *founder      // nil unless this broker may found a cluster
+	examined chan struct{} // closed when founder is set
 	metadata *cluster.Metadata
+	opened   chan struct{} // closed when metadata is set
 
 	dismissed atomic.Bool // this broker's removal from the cluster has been logged
 
-	mu    iomutex.Mutex    // guards known and the format file
-	known map[int32]string // the addresses of the nodes that this one connects to
+	mu      iomutex.Mutex    // guards the fields below, and the format file
+	known   map[int32]string // the addresses of the nodes that this one connects to
+	isSaved bool             // known has been written to the format file
 }
 
 // New returns a member that has opened nothing yet.
-func New(cfg Config) *Member { return &Member{cfg: cfg, mu: iomutex.New()} }
+func New(cfg Config) *Member {
+	return &Member{cfg: cfg, examined: make(chan struct{}), opened: make(chan struct{}), mu: iomutex.New()}
+}
 
 // CheckDir rejects a data directory that belongs to a newer release, or to another node or cluster. isNew is true if dir has no
 // owner yet. The caller must call mark, which records the owner, before it writes any record to dir.
@@ -108,27 +118,46 @@ func (m *Member) OpenMesh(serve func(ctx context.Context, from int32, body []byt
 	return config, nil
 }
 
-// AttachNode connects node, which was opened with the result of OpenMesh, to the stored and the configured nodes.
-func (m *Member) AttachNode(node *replication.Node) error {
+// AttachNode connects node, which was opened with the result of OpenMesh, to the stored and the configured nodes. It does not
+// save the configured ones, because a wrong list must leave no memory of a cluster.
+func (m *Member) AttachNode(node *replication.Node) {
 	m.node = node
-	if err := m.forgetOtherFounders(); err != nil {
-		return err
+	if !m.cfg.Plan.Joins {
+		return
 	}
-	nodes := map[int32]string{}
-	maps.Copy(nodes, m.stored.Nodes)
-	maps.Copy(nodes, m.cfg.Plan.VoterAddresses())
-	m.setKnownNodes(nodes)
-	return nil
+	m.known = map[int32]string{}
+	maps.Copy(m.known, m.stored.Nodes)
+	maps.Copy(m.known, m.cfg.Plan.VoterAddresses())
+	node.SetPeers(m.known)
 }
 
-// AttachMetadata provides the open metadata. Until then, the connections of other nodes wait.
+// AttachMetadata provides the open metadata. Until then, the connections of other nodes wait, or a founder refuses them.
 func (m *Member) AttachMetadata(metadata *cluster.Metadata) {
 	m.metadata = metadata
-	if m.gate != nil {
-		close(m.gate.opened)
+	close(m.opened)
+	if m.founder != nil {
+		m.node.Mesh().Redial()
 	}
-	if m.guard != nil {
-		close(m.guard.opened)
+}
+
+// awaitMetadata blocks until the metadata is open. It returns false at once if this broker is a founder that has not decided,
+// because that decision needs the other nodes.
+//
+// Errors: errStarting if ctx is done first.
+func (m *Member) awaitMetadata(ctx context.Context) (isOpen bool, err error) {
+	select {
+	case <-m.examined:
+	case <-ctx.Done():
+		return false, errStarting
+	}
+	if m.founder != nil && m.founder.current() == undecided {
+		return false, nil
+	}
+	select {
+	case <-m.opened:
+		return true, nil
+	case <-ctx.Done():
+		return false, errStarting
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/log/vfs"
@@ -29,7 +30,7 @@ type format struct {
 	Version   int    `json:"version"`
 	NodeID    int32  `json:"node.id"`
 	ClusterID string `json:"cluster.id,omitempty"` // empty for a single broker
-	// Nodes holds the last known addresses of the cluster's nodes.
+	// Nodes holds the last known addresses of the cluster's nodes. It is empty until this node has learned that the cluster exists.
 	Nodes map[int32]string `json:"nodes,omitempty"`
 	// A new directory of a cluster gets these three fields. They are never read: nodeGate always
 	// applies its requirements. After a downgrade, a program that reads them would skip a
@@ -65,10 +66,10 @@ func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() e
 	return f, nil, f.mismatch(dir, want)
 }
 
-// hasOtherNodes reports whether the format file lists any node besides its owner.
-func (f format) hasOtherNodes() bool {
+// remembersOthersThan reports whether the format file lists a node that is not in nodes.
+func (f format) remembersOthersThan(nodes []int32) bool {
 	for node := range f.Nodes {
-		if node != f.NodeID {
+		if !slices.Contains(nodes, node) {
 			return true
 		}
 	}

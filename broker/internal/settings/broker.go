@@ -364,8 +364,8 @@ var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKe
 			"is connections.max.idle.ms."},
 	{name: "oncelog.founding.wait.ms", typ: typeLong, def: "3000", internal: true, check: atLeast(0),
 		bind: func(s *Broker) any { return &s.FoundingWait },
-		doc: "How long an empty broker with a cluster.id, a controller listener and no configured peers waits for its " +
-			"existing cluster to connect, before it founds a new one."},
+		doc: "How long an empty voter waits for its existing cluster to connect, before it founds a new one. A single broker waits " +
+			"only if it has a cluster.id and a controller listener."},
 	{name: "oncelog.fsync", typ: typeString, def: "never", check: fsyncPolicy, bind: func(s *Broker) any { return &s.fsync },
 		doc: "When the broker forces records to the disk: always (before it acknowledges them), interval=500ms, or never (the " +
 			"operating system decides, as with Kafka)."},

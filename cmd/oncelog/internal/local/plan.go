@@ -74,6 +74,9 @@ func (p *Plan) Node(id int32) (*Node, error) {
 			n.Properties[name] = value
 		}
 	}
+	if n.Properties[quorum.FoundingWait] == "" {
+		n.Properties[quorum.FoundingWait] = "0"
+	}
 	quorum.MapController(n.Properties)
 	return n, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/tempdir"
 	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/manual"
+	"github.com/oncelog/oncelog/internal/quorum"
 	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/testkit/fixture"
 )
@@ -60,9 +61,6 @@ const RebalanceDelaySetting = "group.initial.rebalance.delay.ms"
 
 // eventsKept is the setting for how many events a broker keeps.
 const eventsKept = "oncelog.events"
-
-// foundingWait is the setting for how long an empty broker without configured peers waits for an existing cluster.
-const foundingWait = "oncelog.founding.wait.ms"
 
 // DevCommand returns the command "oncelog dev".
 func DevCommand(a *cli.App) *cobra.Command {
@@ -336,7 +334,7 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 		setDefault(properties, RebalanceDelaySetting, "0") // a lone developer's first consumer need not wait for others
 	}
 	setDefault(properties, cli.ResetSetting, "true")
-	setDefault(properties, foundingWait, "0")
+	setDefault(properties, quorum.FoundingWait, "0")
 	setMemoryDefaults(properties)
 	if !f.headless {
 		keepEvents(properties)

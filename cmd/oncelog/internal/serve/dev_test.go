@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
+	"github.com/oncelog/oncelog/internal/quorum"
 	"github.com/oncelog/oncelog/internal/strictmode"
 )
 
@@ -31,8 +32,8 @@ func TestDevGivesEachBrokerItsRack(t *testing.T) {
 
 func TestDevDoesNotWaitForACluster(t *testing.T) {
 	properties, err := (&devFlags{brokers: 1}).devProperties(false)
-	if err != nil || properties[foundingWait] != "0" {
-		t.Errorf("%s=%q, %v; want 0", foundingWait, properties[foundingWait], err)
+	if err != nil || properties[quorum.FoundingWait] != "0" {
+		t.Errorf("%s=%q, %v; want 0", quorum.FoundingWait, properties[quorum.FoundingWait], err)
 	}
 }
 

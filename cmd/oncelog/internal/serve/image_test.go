@@ -4,6 +4,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/internal/quorum"
 )
 
 func TestListenersOfTheImage(t *testing.T) {
@@ -25,8 +27,8 @@ func TestImageWaitsForAClusterOnlyIfOthersCanConnect(t *testing.T) {
 	for voters, want := range map[string]string{"1@localhost:9094": "0", "1@127.0.0.1:9094": "0", "1@broker:9094": "", "": ""} {
 		properties := map[string]string{"controller.quorum.voters": voters}
 		imageDefaults(properties, "c")
-		if got := properties[foundingWait]; got != want {
-			t.Errorf("voters %q: %s=%q, want %q", voters, foundingWait, got, want)
+		if got := properties[quorum.FoundingWait]; got != want {
+			t.Errorf("voters %q: %s=%q, want %q", voters, quorum.FoundingWait, got, want)
 		}
 	}
 }
