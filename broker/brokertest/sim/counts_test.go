@@ -124,7 +124,8 @@ func everything() counts {
 		[]string{lostEntries, movedPartitions, canceledPartitions, followerBytes, "worlds that grew from one broker"})
 	names = append(names, addedPartitions, servedAfterReturn, longAbsences, recreations, lostAllCopies(wiped), lostAllCopies(removed))
 	names = append(names, timedResponses, changedSettings, deletedGroups, restartedMembers, servedSlowly, slowStarts)
-	names = append(names, pipelinedBatches, behindFailedFirst, refusingCoordinators, outlastedOutages, foundingRecords, emptyMajorities)
+	names = append(names, pipelinedBatches, behindFailedFirst, refusingCoordinators, outlastedOutages)
+	names = append(names, foundingRecords, emptyMajorities, replacedFounders, longLists, shortLists, guardedFoundings, copiedMetadata)
 	names = append(names, servedBeside(""), servedBeside(slowDisk), servedBeside(slowSyncs), servedBeside(slow))
 	for _, k := range kinds {
 		names = append(names, string(k.kind))

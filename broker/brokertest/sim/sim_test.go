@@ -62,8 +62,10 @@
 // must stay, or it is "member-removed". A silent one must be gone one session after a coordinator serves again, or it is
 // "member-kept" (sessions_test.go).
 //
-// Every second seed then starts, wipes and restarts the three voters of a new cluster in any order. While one disk keeps the
-// cluster, a record that a cluster of another founding acknowledges is a "second-cluster" (founding_test.go).
+// Every second seed then founds a new cluster of one to five voters, and starts, wipes and restarts its brokers in any order. It
+// adds brokers, replaces founders, and starts empty voters with a list that is too long or too short (founding_test.go). A record
+// that a cluster of another founding acknowledges is a "second-cluster", unless no broker with the data could reach its founders.
+// Two metadata logs that differ at the same index and term are a "replica-differs" (founding_check_test.go).
 package sim_test
 
 import (
