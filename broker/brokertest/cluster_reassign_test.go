@@ -366,8 +366,10 @@ func TestPreferredLeaders(t *testing.T) {
 		if strays(1) == 0 {
 			t.Error("the leaders went back before anybody asked")
 		}
-		if _, err = admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, all); err != nil || strays(1) != 0 {
-			t.Errorf("%d leaders are not the preferred ones after their election, %v", strays(1), err)
+		_, err = admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, all)
+		synctest.Wait() // as in Kafka, the response can be faster than the news of the leaders to broker 1
+		if n := strays(1); err != nil || n != 0 {
+			t.Errorf("%d leaders are not the preferred ones after their election, %v", n, err)
 		}
 		if err := c.Stop(3); err != nil {
 			t.Fatal(err)
