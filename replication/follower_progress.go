@@ -13,6 +13,7 @@ type followerProgress struct {
 	match      uint64    // last index known to match the leader's log
 	rejoinAt   uint64    // commit index when its node last connected; it is out of sync while match is lower
 	commitSent uint64    // highest commit index that it has received
+	mismatches int       // appends that it has rejected since it last accepted one
 	failed     bool      // the last append to it got no response
 	waiting    bool      // it is forgetful and rejects appends
 	contact    time.Time // time of its last response
@@ -64,6 +65,13 @@ func (t *groupTransport) recordAppendResponse(
 		reached := args.PrevLogEntry + uint64(len(args.Entries))
 		p.match = max(p.match, reached)
 		p.commitSent = max(p.commitSent, min(args.LeaderCommitIndex, reached))
+	}
+	switch {
+	case isHeartbeat(args):
+	case resp.Success:
+		p.mismatches = 0
+	default:
+		p.mismatches++
 	}
 	// The response to an append without entries shows how much the follower holds or, if it is late, how much it held.
 	lost := len(args.Entries) == 0 && resp.LastLog < before

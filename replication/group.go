@@ -50,9 +50,9 @@ const (
 	peerTimeout  = 2 * time.Minute
 	aloneTimeout = 10 * time.Minute
 
-	// How soon the followers of an idle leader learn of its last commit.
-	commitIdle   = time.Second
-	commitPrompt = 50 * time.Millisecond
+	// resumeTimeout is Raft's CommitTimeout. Raft's goroutine for a follower sends nothing after a failed append or a broken
+	// pipeline until the next write, or until up to twice this time has passed. Nothing else can wake it.
+	resumeTimeout = 50 * time.Millisecond
 )
 
 // raftConfig returns the settings for the Raft group of p. Timeouts are long because the node's failure detector starts
@@ -62,16 +62,12 @@ func (n *Node) raftConfig(p *Partition) *raft.Config {
 	if n.cfg.links == nil {
 		timeout = aloneTimeout
 	}
-	commitTimeout := commitIdle
-	if p.prompt {
-		commitTimeout = commitPrompt
-	}
 	return &raft.Config{
 		ProtocolVersion:    raft.ProtocolVersionMax,
 		HeartbeatTimeout:   timeout,
 		ElectionTimeout:    timeout,
 		LeaderLeaseTimeout: timeout * 6 / 10,
-		CommitTimeout:      commitTimeout,
+		CommitTimeout:      resumeTimeout,
 		MaxAppendEntries:   maxAppendEntries,
 		BatchApplyCh:       true,
 		SnapshotInterval:   time.Hour,
@@ -129,13 +125,14 @@ func newGroup(p *Partition, l *log.Log) *group {
 	g.transport = newGroupTransport(p.id, p.recovery, n.cfg.NodeID, n.cfg.links, g.store, n.throttle,
 		p.proposer.recheckUncommitted, p.proposer.observeTerm)
 	g.transport.prompt, g.transport.catchUpEntries = p.prompt, n.cfg.catchUpEntries
+	g.transport.logger = p.logger
 	g.transport.onInformant, g.transport.isHeld = n.detector.wake, g.isHeld
 	g.store.onTruncated = p.emitTruncateEvent
 	g.store.onStored = func() {
 		g.transport.unquiesce()
 		g.transport.readmitIfCaughtUp()
 	}
-	g.snapshots = &snapshots{store: g.store}
+	g.snapshots = &snapshots{store: g.store, stop: g.transport.stop}
 	return g
 }
 
@@ -155,6 +152,7 @@ func (g *group) startRaft(v *slot) error {
 	g.transport.term, g.store.commitIndex = r.CurrentTerm, r.CommitIndex
 	g.transport.voters = g.voters
 	g.transport.leads = g.leads
+	g.transport.lastStored = r.LastIndex
 	g.snapshots.started.Store(true)
 	g.store.setMembers(g.members())
 	if g.store.isOnlyVoter.Load() { // no other voter has a more complete log
@@ -293,7 +291,7 @@ func (g *group) propose(c command) {
 
 // sendCommitIndex sends the commit index to the followers immediately, in the background, if this replica leads and the
 // partition asks for prompt commits (Spec.Prompt). Only one such send runs at a time; Raft sends later commits after
-// commitPrompt.
+// resumeTimeout.
 func (g *group) sendCommitIndex(commit uint64) {
 	term := g.leadingTerm()
 	if !g.partition.prompt || term == 0 || !g.sendingCommitIndex.CompareAndSwap(false, true) {

@@ -171,7 +171,7 @@ func TestDeposedLeaderSendsNothingOfItsSuccessor(t *testing.T) {
 			t.Error("a replaced entry gets the batch of its replacement")
 		}
 		request := raft.AppendEntriesRequest{Term: term, Entries: entries}
-		if _, ok := (&pipeline{t: g.transport, id: serverID(3)}).nextCommitted(request, g.log.LastIndex()); ok {
+		if _, ok := (&pipeline{t: g.transport, id: serverID(3)}).nextAppend(request, g.log.LastIndex()); ok {
 			t.Error("the pipeline continues with entries of the next leader")
 		}
 		if g.transport.extendAppend(serverID(3), &request); len(request.Entries) != len(entries) {
@@ -262,7 +262,7 @@ func TestWaitForAFollowerEndsWithItsLeadership(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		g, term := lead.group.Load(), lead.electedTerm()
 		waiting := inBackground(func() error {
-			return g.transport.whenReachable(serverID(3), term, func() error { return transport.ErrNotOpen })
+			return g.transport.whenReachable(serverID(3), term, func() error { return transport.ErrNotOpen }, nil)
 		})
 		c.elect(2)
 		if err := resultOf(t, waiting); !errors.Is(err, errNoLink) {

@@ -18,6 +18,7 @@
 //	only_member.go        without other members, the caller stores and applies the round itself, and nothing is sent
 //	store.go              Raft's LogStore writes the batches to the partition's log; sync_due.go decides when to sync
 //	transport.go          Raft's Transport sends them to the followers, through pipeline.go; request.go sends one request
+//	retry.go              when and from which entry a leader tries again after a failed request
 //	send_buffer.go        the record bytes of one request to a follower
 //	throttle.go           limits the requests to followers that are catching up
 //	quiesce.go            holds back the empty requests of an idle group

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/replication/transport"
 )
 
 // The Raft transport sends no append, commit index or snapshot of a past term, and returns errTermOver instead. Raft's
@@ -38,10 +39,10 @@ func TestPastTermSendsNothing(t *testing.T) {
 			tr.verifying.Store(true)
 			return tr.AppendEntries("2", "2", append(0), &raft.AppendEntriesResponse{})
 		},
-		"append in a pipeline": func(tr *groupTransport) error { return inPipeline(tr, append(1)) },
+		"append in a pipeline": func(tr *groupTransport) error { return inPipeline(tr, append(tr.store.log.LastIndex())) },
 		"idle append in a pipeline": func(tr *groupTransport) error {
-			tr.followers[2] = followerProgress{match: 1}
-			return inPipeline(tr, append(1))
+			tr.followers[2] = followerProgress{match: tr.store.log.LastIndex()}
+			return inPipeline(tr, append(tr.store.log.LastIndex()))
 		},
 		"commit index": func(tr *groupTransport) error {
 			tr.sendCommitIndexTo(2, 1, 1, 1, func(bool) {})
@@ -113,24 +114,11 @@ func testPastTerm(t *testing.T, c *cluster, write func(t *testing.T, lead *Parti
 	termOf := func(p *Partition) uint64 { return p.group.Load().raft.CurrentTerm() }
 	past := termOf(one)
 
-	// Only node 1 stores an entry. Its sender to node 5 backs off for longer and longer.
-	attempts := make(chan time.Time, 1000)
-	c.letPass(func(from, to int32, req any) bool {
-		if a, ok := req.(*raft.AppendEntriesRequest); ok && from == 1 && to == 5 && len(a.Entries) > 0 {
-			attempts <- time.Now()
-		}
-		return from != 1 && to != 1 && from != 5 && to != 5
-	})
+	// Only node 1 stores an entry.
+	c.letPass(func(from, to int32, _ any) bool { return from != 1 && to != 1 && from != 5 && to != 5 })
 	write(t, one)
 	entry := one.Log().LastIndex()
-	for last := <-attempts; ; {
-		next := <-attempts
-		if next.Sub(last) > 9*time.Second {
-			break
-		}
-		last = next
-	}
-	time.Sleep(2200 * time.Millisecond) // until it sleeps again; Raft checks for more to send after up to 2 s
+	time.Sleep(time.Second)
 
 	// Nodes 3 and 4 elect node 2, which stores an entry on its own disk only.
 	c.letPass(func(from, to int32, req any) bool {
@@ -157,11 +145,22 @@ func testPastTerm(t *testing.T, c *cluster, write func(t *testing.T, lead *Parti
 			entry, row.Term, err, termOf(five), past)
 	}
 
-	// The sender wakes up. Only requests of the past term reach node 5.
+	// A sender of the past term wakes up from Raft's backoff, and reads the current commit index. Only its requests reach node 5.
 	c.letPass(func(from, to int32, req any) bool {
 		term, isLeaders := leaderTermOf(req)
 		return from == 1 && (to == 3 || to == 4 || to == 5 && isLeaders && term == past)
 	})
+	g := one.group.Load()
+	late := &raft.AppendEntriesRequest{
+		RPCHeader: transport.RequestHeader(1), Term: past, PrevLogEntry: entry - 1, PrevLogTerm: past,
+		Entries: []*raft.Log{{}}, LeaderCommitIndex: g.raft.CommitIndex(),
+	}
+	if err := g.store.GetLog(entry, late.Entries[0]); err != nil {
+		t.Fatal(err)
+	}
+	if err := g.transport.AppendEntries("5", "5", late, new(raft.AppendEntriesResponse)); !errors.Is(err, errTermOver) {
+		t.Errorf("the late append ends with %v, want %v", err, errTermOver)
+	}
 	time.Sleep(15 * time.Second)
 	if applied := five.group.Load().store.applied.Load(); applied >= entry {
 		t.Errorf("node 5 is in term %d and has committed index %d, which only a later leader has committed", termOf(five), entry)

@@ -61,8 +61,8 @@ func (f *inflightAppend) Response() *raft.AppendEntriesResponse { return f.respo
 // AppendEntriesPipeline implements raft.Transport. It returns a pipeline that sends appends to the follower id without
 // waiting for each response.
 //
-// A follower that needs a snapshot gets no pipeline. Raft would leave it at the first deleted entry, and then pause for
-// one or two seconds.
+// A follower that needs a snapshot gets no pipeline. Raft would leave it at the first deleted entry, and then wait for
+// its timer.
 func (t *groupTransport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	if t.links == nil {
 		return nil, errNoLink
@@ -80,17 +80,20 @@ func (t *groupTransport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAd
 // the pipeline is full. An append that carries nothing new is held back or not sent at all, and Raft then gets no
 // response to it.
 //
-// Raft calls it once for each write, and otherwise only every second or two. So it also sends the committed entries that
-// a lagging follower still lacks. It sets args.Entries to the entries that it sent last, after which Raft continues.
+// Raft calls it once for each write, and otherwise only by its timer. So it also sends the entries that do not fit into
+// one append, committed or not. It sets args.Entries to the entries that it sent last, after which Raft continues.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if p.t.quiesce(p.id, args, p.broken) {
 		return nil, nil // Raft takes futures only from Consumer
 	}
-	end := p.t.store.log.LastIndex() // a later write brings another call
+	end := args.PrevLogEntry + uint64(len(args.Entries))
+	if len(args.Entries) == maxAppendEntries {
+		end = p.t.lastStored() // a later write brings another call
+	}
 	f, err := p.send(*args, resp)
 	for err == nil {
 		args.Entries = f.request.Entries
-		next, ok := p.nextCommitted(f.request, end)
+		next, ok := p.nextAppend(f.request, end)
 		if !ok {
 			return f, nil
 		}
@@ -99,18 +102,17 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return nil, err
 }
 
-// nextCommitted returns an append of the committed entries that follow those of sent, up to the index end. It returns
-// false if there are none, or if the leadership has ended.
-func (p *pipeline) nextCommitted(sent raft.AppendEntriesRequest, end uint64) (next raft.AppendEntriesRequest, ok bool) {
+// nextAppend returns an append of the entries that follow those of sent, up to the index end. It returns false if there
+// are none, or if the leadership has ended.
+func (p *pipeline) nextAppend(sent raft.AppendEntriesRequest, end uint64) (next raft.AppendEntriesRequest, ok bool) {
 	if len(sent.Entries) == 0 {
 		return next, false
 	}
 	last := sent.Entries[len(sent.Entries)-1]
-	committed := p.t.committed.Load()
 	next = sent
 	next.PrevLogEntry, next.PrevLogTerm, next.Entries = last.Index, last.Term, nil
-	next.LeaderCommitIndex = max(sent.LeaderCommitIndex, committed)
-	for index := last.Index + 1; index <= min(end, committed, last.Index+maxAppendEntries); index++ {
+	next.LeaderCommitIndex = max(sent.LeaderCommitIndex, p.t.committed.Load())
+	for index := last.Index + 1; index <= min(end, last.Index+maxAppendEntries); index++ {
 		entry := new(raft.Log)
 		if p.t.store.GetLog(index, entry) != nil {
 			break // Raft reads this entry next, and handles the error

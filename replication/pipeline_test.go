@@ -71,29 +71,34 @@ func TestIdleAppendsKeepNoneWaiting(t *testing.T) {
 	})
 }
 
-func TestALaggingFollowerGetsAllCommittedEntriesAtOnce(t *testing.T) {
+// The pipeline continues up to the last entry that Raft has stored, unless the leadership has ended.
+func TestALaggingFollowerGetsAllStoredEntriesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
 		defer closeNode(t, n)
 		p := openOne(t, n, 0)
-		const first, committed = 10, 3 * maxAppendEntries
-		for p.Log().LastIndex() < committed+5 {
+		const first, stored = 10, 4 * maxAppendEntries
+		for p.Log().LastIndex() < stored+5 {
 			b := record.NewBuilder(record.NoProducer())
 			b.Append(record.Record{Value: []byte("v")})
 			mustAppend(t, p, Append{Batch: b.Build(), Acks: 1})
 		}
-		for leads, want := range map[bool]uint64{true: committed, false: first} {
+		for leads, want := range map[bool]uint64{true: stored, false: first + maxAppendEntries - 1} {
 			var links slowLinks
 			tr := newSlowTransport(p, &links)
 			tr.leads = func(int32, uint64) bool { return leads }
-			tr.setCommitted(committed)
+			tr.lastStored = func() uint64 { return stored }
+			tr.catchUpEntries = maxAppendEntries + 16
 			pipe, err := tr.AppendEntriesPipeline("2", "2")
 			if err != nil {
 				t.Fatal(err)
 			}
-			args := &raft.AppendEntriesRequest{PrevLogEntry: first - 1, Entries: []*raft.Log{{}}}
-			if err := tr.store.GetLog(first, args.Entries[0]); err != nil {
-				t.Fatal(err)
+			args := &raft.AppendEntriesRequest{PrevLogEntry: first - 1}
+			for i := range uint64(maxAppendEntries) {
+				args.Entries = append(args.Entries, new(raft.Log))
+				if err := tr.store.GetLog(first+i, args.Entries[i]); err != nil {
+					t.Fatal(err)
+				}
 			}
 			go func() {
 				if _, err := pipe.AppendEntries(args, &raft.AppendEntriesResponse{}); err != nil {

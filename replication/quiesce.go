@@ -11,10 +11,14 @@ import (
 // it earlier, so this is only a safety net.
 const maxQuiesce = 30 * time.Second
 
-// quiesce blocks on an append without entries while it carries nothing new, because the follower holds the whole log
-// and knows the commit index. It returns true if the append should be dropped, and false if it must be sent. Raft
-// creates such an append every second or two for each follower of each group, and its goroutine for this follower waits
-// in the meantime. CockroachDB calls this quiescing.
+// commitIdle is how soon the followers of an idle leader learn of its last commit, without Spec.Prompt; jitter adds up
+// to as much again. If a write comes first, its append carries the commit index.
+const commitIdle = time.Second
+
+// quiesce blocks on an append without entries until its commit index is due, and then for as long as it carries nothing
+// new, because the follower holds the whole log and knows the commit index. It returns true if the append should be
+// dropped, and false if it must be sent. Raft creates such an append for each follower of each group after
+// resumeTimeout, and its goroutine for this follower waits in the meantime. CockroachDB calls this quiescing.
 //
 // When the call returns, Raft looks for new entries. So storing an entry must end the wait (see unquiesce).
 func (t *groupTransport) quiesce(id raft.ServerID, args *raft.AppendEntriesRequest, broken <-chan struct{}) bool {
@@ -22,16 +26,28 @@ func (t *groupTransport) quiesce(id raft.ServerID, args *raft.AppendEntriesReque
 	if !ok || len(args.Entries) > 0 || args.PrevLogEntry == 0 {
 		return false
 	}
-	t.quiesced.Add(1) // before the check below, so that no entry stored meanwhile is missed
+	t.quiesced.Add(1) // before the checks below, so that no entry stored meanwhile is missed
 	defer t.quiesced.Add(-1)
 	changed, informed := t.isFollowerCurrent(node, args)
-	switch {
-	case !informed || t.committed.Load() > args.LeaderCommitIndex:
+	if !informed && !t.prompt {
+		if t.holdAppend(args, commitIdle-resumeTimeout, changed, broken) {
+			return true
+		}
+		_, informed = t.isFollowerCurrent(node, args) // the response to the previous one may have arrived
+	}
+	if !informed || t.committed.Load() > args.LeaderCommitIndex {
 		return false
-	case t.store.log.LastIndex() > args.PrevLogEntry:
+	}
+	return t.holdAppend(args, maxQuiesce, changed, broken)
+}
+
+// holdAppend blocks on args, an append without entries, for one to two times the given time. It returns true as soon as
+// the append is outdated, because the log has grown or changed is closed. It returns false early if the pipeline ends.
+func (t *groupTransport) holdAppend(args *raft.AppendEntriesRequest, least time.Duration, changed, broken <-chan struct{}) (outdated bool) {
+	if t.store.log.LastIndex() > args.PrevLogEntry {
 		return true
 	}
-	timer := time.NewTimer(maxQuiesce + rand.N(maxQuiesce))
+	timer := time.NewTimer(least + rand.N(least))
 	defer timer.Stop()
 	select {
 	case <-changed:

@@ -20,16 +20,20 @@ func maxSendBytes() int { return int(memory.Current().PeerAppend) }
 // writes, so with maxAppendEntries, a follower with a slow disk or link would fall behind a single busy producer.
 const maxCatchUpEntries = 1024
 
-// extendAppend adds to args, a full append to the follower id, the committed entries that follow, as far as they fit.
+// extendAppend adds to args, a full append to the follower id, the entries that follow, as far as they fit.
 func (t *groupTransport) extendAppend(id raft.ServerID, args *raft.AppendEntriesRequest) {
-	entries, first, size := args.Entries, args.Entries[0].Index, 0
-	for index := first; index <= min(t.committed.Load(), first+t.catchUpEntries-1); index++ {
+	entries := args.Entries
+	first, next := entries[0].Index, entries[len(entries)-1].Index+1
+	end := min(t.lastStored(), first+t.catchUpEntries-1)
+	if end < next {
+		return
+	}
+	size := t.store.log.BytesFrom(first) - t.store.log.BytesFrom(next) // an estimate; loadBatches enforces the limit
+	for index := next; index <= end; index++ {
 		row, err := t.store.log.Row(index)
-		if size += int(row.Size); err != nil || size > maxSendBytes() {
+		size += int64(row.Size)
+		if err != nil || size > int64(maxSendBytes()) {
 			break // after an error, Raft reads this entry later, and handles it
-		}
-		if index < first+uint64(len(args.Entries)) {
-			continue
 		}
 		entry := new(raft.Log)
 		if t.store.fillFromRow(row, entry) != nil {

@@ -248,8 +248,9 @@ func TestALongTimeWithoutALeaderIsLogged(t *testing.T) {
 	})
 }
 
-// A follower whose disk has failed for a long time counts for a majority within three seconds of its repair.
+// A follower whose disk has failed for a long time counts for a majority as soon as it has reopened its log.
 func TestARepairedDiskHelpsPromptly(t *testing.T) {
+	const bound = maxBackoff + catchUpBound
 	for _, fault := range []error{vfs.EIO, vfs.ENOSPC} {
 		for _, stopped := range []int32{1, 3} { // the leader, or the other follower
 			for length := 25 * time.Second; length < 35*time.Second; length += 2300 * time.Millisecond {
@@ -260,8 +261,8 @@ func TestARepairedDiskHelpsPromptly(t *testing.T) {
 					}
 					f.faults[2].SetRules()
 					f.stop(stopped)
-					if took := f.timeToWrite(time.Minute); took > 3*time.Second {
-						t.Errorf("%v for %v, node %d stopped: acknowledged after %v, want at most 3s", fault, length, stopped, took)
+					if took := f.timeToWrite(time.Minute); took > bound {
+						t.Errorf("%v for %v, node %d stopped: acknowledged after %v, want at most %v", fault, length, stopped, took, bound)
 					}
 				})
 			}

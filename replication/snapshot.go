@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/oncelog/oncelog/log"
@@ -22,7 +23,8 @@ const maxSnapshot = 32 << 20
 // entry, once to find changes of the members and again to apply it.
 type snapshots struct {
 	store    *store
-	started  atomic.Bool // Raft is running; until then it needs only the snapshot's metadata
+	stop     <-chan struct{} // closed when the group stops
+	started  atomic.Bool     // Raft is running; until then it needs only the snapshot's metadata
 	received atomic.Pointer[received]
 }
 
@@ -117,15 +119,14 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	case !s.started.Load():
 		b = s.newest()
 	default:
-		own, err := s.store.log.Snapshot()
+		var err error
+		b, state, err = s.store.encodeSnapshot()
 		if err != nil {
+			select { // Raft has no backoff for this error
+			case <-time.After(maxRetryPause):
+			case <-s.stop:
+			}
 			return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)
-		}
-		if own.Boundary.Configuration, err = raftMembers(own.Boundary.Configuration); err != nil {
-			return nil, nil, fmt.Errorf("snapshot %s: %w", id, err)
-		}
-		if b, state = own.Boundary, own.Encode(); len(state) > maxSnapshot {
-			return nil, nil, fmt.Errorf("snapshot %s has %d bytes, at most %d can be installed elsewhere", id, len(state), maxSnapshot)
 		}
 	}
 	meta, err := boundaryMeta(b)
@@ -137,6 +138,23 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	}
 	meta.Size = int64(len(state))
 	return meta, io.NopCloser(bytes.NewReader(state)), nil
+}
+
+// encodeSnapshot returns the log's boundary, and the content of its snapshot as a follower gets it.
+func (s *store) encodeSnapshot() (log.Boundary, []byte, error) {
+	own, err := s.log.Snapshot()
+	if err != nil {
+		return log.Boundary{}, nil, err
+	}
+	own.Boundary.Configuration, err = raftMembers(own.Boundary.Configuration)
+	if err != nil {
+		return log.Boundary{}, nil, err
+	}
+	state := own.Encode()
+	if len(state) > maxSnapshot {
+		return log.Boundary{}, nil, fmt.Errorf("it has %d bytes, at most %d can be installed elsewhere", len(state), maxSnapshot)
+	}
+	return own.Boundary, state, nil
 }
 
 func boundaryName(index, term uint64) string { return fmt.Sprintf("boundary-%d-%d", term, index) }

@@ -49,6 +49,8 @@ func (l *slowLinks) peer(int32) peer          { return nil }
 func newSlowTransport(p *Partition, links *slowLinks) *groupTransport {
 	tr := newGroupTransport(p.id, Recovery{}, 1, links, p.group.Load().store, p.node.throttle, func() {}, func(uint64) {})
 	tr.term = func() uint64 { return 0 }
+	tr.logger = p.logger
+	tr.leads = func(int32, uint64) bool { return false } // so a failed request is not repeated
 	return tr
 }
 

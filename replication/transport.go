@@ -1,10 +1,11 @@
 package replication
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -52,6 +53,7 @@ type groupTransport struct {
 	self           int32
 	links          links
 	store          *store
+	logger         *slog.Logger
 	onProgress     func()
 	onNewTerm      func(term uint64) // called with another replica's term, if it is the highest so far
 	term           func() uint64     // Raft's current term; set before anything is sent or received
@@ -68,6 +70,8 @@ type groupTransport struct {
 
 	// leads reports whether this replica is the leader in term, and node is a member. It is set with term.
 	leads func(node int32, term uint64) bool
+	// lastStored returns Raft's last index. The log may already show later entries, whose sync can still fail. It is set with term.
+	lastStored func() uint64
 
 	forgetful          atomic.Pointer[readmission] // nil while this replica is intact; see forgetful.go
 	forgetfulFollowers atomic.Bool                 // a follower has reported that it is forgetful
@@ -156,44 +160,11 @@ func (t *groupTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 func (t *groupTransport) AppendEntries(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	return t.whenReachable(id, args.Term, func() error { return t.appendOnce(id, args, resp) })
+	send := func() error { return t.appendOnce(id, args, resp) }
+	return t.whenReachable(id, args.Term, send, func() bool {
+		return isHeartbeat(args) || args.PrevLogEntry < t.store.log.Boundary().Index
+	})
 }
-
-// whenReachable calls send, which sends a request of the leader of term to the follower id.
-//
-// If the follower's node is unreachable, or its replica is not open or offline, it waits for as long as this replica leads that
-// follower. Each error would double Raft's backoff, up to 10 s, and the follower's return does not end a backoff.
-func (t *groupTransport) whenReachable(id raft.ServerID, term uint64, send func() error) error {
-	node, ok := nodeOf(id)
-	if !ok || t.links == nil {
-		return errNoLink
-	}
-	for {
-		opened := t.nextFollowerOpened()
-		up := t.links.up(node)
-		select {
-		case <-up:
-			if err := send(); !errors.Is(err, transport.ErrNotOpen) {
-				return err
-			}
-			up = nil
-		default:
-		}
-		select {
-		case <-up:
-		case <-opened:
-		case <-time.After(followerRecheck):
-		case <-t.stop:
-			return errOffline
-		}
-		if !t.leads(node, term) {
-			return fmt.Errorf("node %d: %w", node, errNoLink)
-		}
-	}
-}
-
-// followerRecheck is how often a request that waits for a follower checks whether it is still needed, and tries again.
-const followerRecheck = 5 * time.Second
 
 func (t *groupTransport) appendOnce(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	response, err := awaitResponse(t, func(done func(*raft.AppendEntriesResponse, error)) { t.sendAppend(id, args, done) })
@@ -201,25 +172,16 @@ func (t *groupTransport) appendOnce(id raft.ServerID, args *raft.AppendEntriesRe
 		return err
 	}
 	*resp = *response
-	if len(args.Entries) == 0 && args.PrevLogEntry == 0 {
+	if isHeartbeat(args) {
 		t.signalFollowerOpened() // a follower that learns of its leader from a heartbeat sends no query
+	} else if !resp.Success {
+		resp.LastLog = min(resp.LastLog, t.nextProbe(id, args.PrevLogEntry))
 	}
 	return nil
 }
 
-// nextFollowerOpened returns a channel that is closed when a follower next opens the
-// group.
-func (t *groupTransport) nextFollowerOpened() <-chan struct{} {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.followerOpened.next()
-}
-
-// signalFollowerOpened wakes the requests that are waiting for a follower, so that they are retried.
-func (t *groupTransport) signalFollowerOpened() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.followerOpened.signal()
+func isHeartbeat(args *raft.AppendEntriesRequest) bool {
+	return len(args.Entries) == 0 && args.PrevLogEntry == 0
 }
 
 // sendCommitIndex sends the commit index to those voters that hold all entries up to it, as the leader of term. The
@@ -312,12 +274,16 @@ func (t *groupTransport) InstallSnapshot(
 	if err != nil {
 		return fmt.Errorf("read the boundary: %w", err)
 	}
-	return t.whenReachable(id, args.Term, func() error {
+	send := func() error {
 		response, err := request[raft.InstallSnapshotResponse](t, id, &transport.Install{InstallSnapshotRequest: *args, State: state})
 		if err == nil {
 			t.observeTerm(response.Term)
 		}
 		return copyTo(resp)(response, err)
+	}
+	return t.whenReachable(id, args.Term, send, func() bool {
+		_, current, err := t.store.encodeSnapshot()
+		return err != nil || !bytes.Equal(current, state)
 	})
 }
 

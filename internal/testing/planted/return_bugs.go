@@ -19,7 +19,7 @@ var returnBugs = []Bug{
 	{
 		Name: "return-unnoticed", Does: "a leader backs off from a follower that is down, and sleeps through its return", Simulated: true,
 		Edits: []Edit{
-			{File: "replication/transport.go", Is: `		if !t.leads(node, term) {`,
+			{File: "replication/retry.go", Is: `		if !t.leads(node, term) {`,
 				Becomes: `		if BUG || !t.leads(node, term) {`},
 		},
 	},
