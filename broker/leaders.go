@@ -194,7 +194,7 @@ func (b *core) electPreferred(ctx context.Context, partitions []placedPartition)
 
 // awaitPreferred waits until the elections of the partitions with the indexes in pending have ended, or ctx is done, and
 // stores their results at the same indexes of each. before has the leaders from before the elections. After a success,
-// the next Metadata request reports the new leader.
+// the new leader serves. Another replica can still report no leader for a moment.
 func (b *core) awaitPreferred(
 	ctx context.Context, partitions []placedPartition, pending []int, before map[replication.PartitionID]peerState, each []error,
 ) {

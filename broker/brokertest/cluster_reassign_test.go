@@ -367,9 +367,12 @@ func TestPreferredLeaders(t *testing.T) {
 			t.Error("the leaders went back before anybody asked")
 		}
 		_, err = admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, all)
-		synctest.Wait() // as in Kafka, the response can be faster than the news of the leaders to broker 1
-		if n := strays(1); err != nil || n != 0 {
+		if n := strays(2); err != nil || n != 0 {
 			t.Errorf("%d leaders are not the preferred ones after their election, %v", n, err)
+		}
+		synctest.Sleep(100 * time.Millisecond) // as in Kafka, the other brokers can learn of the result after the response
+		if n := strays(1); n != 0 {
+			t.Errorf("broker 1 does not report %d of the new leaders", n)
 		}
 		if err := c.Stop(3); err != nil {
 			t.Fatal(err)
