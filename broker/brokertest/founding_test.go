@@ -378,6 +378,41 @@ func TestSeveralFoundersWaitForTheirClusterToo(t *testing.T) {
 	})
 }
 
+// Kafka's files often name the same addresses in both settings, by a host name that the listener does not have.
+func TestFoundersMayBeTheirOwnBootstrapServers(t *testing.T) {
+	for _, c := range []struct{ voters, bootstrap string }{
+		{"1@kafka:9191", "kafka:9191"},
+		{"1@kafka:9191", "alias:9191"},
+		{"1@kafka:9191,2@other:9192", "kafka:9191,other:9192"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			network := memnet.New()
+			var starts sync.WaitGroup
+			for i := range int32(strings.Count(c.voters, "@")) {
+				properties := quorum.Settings(i+1, fmt.Sprint("PLAINTEXT://127.0.0.1:", 9091+i), fmt.Sprint("127.0.0.1:", 9191+i), nil)
+				properties["cluster.id"] = "shop"
+				properties["controller.quorum.voters"] = c.voters
+				properties["controller.quorum.bootstrap.servers"] = c.bootstrap
+				options := brokertest.Options{Properties: properties, Network: network, Logger: slog.New(slog.DiscardHandler)}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				starts.Go(func() {
+					defer cancel()
+					s, err := brokertest.Open(ctx, options)
+					if err == nil {
+						<-ctx.Done()
+						err = s.Stop()
+					}
+					if err != nil {
+						t.Errorf("%+v: broker %d: %v", c, i+1, err)
+					}
+				})
+				synctest.Sleep(5 * time.Second)
+			}
+			starts.Wait()
+		})
+	}
+}
+
 func TestBrokerWithItsOwnClusterCannotJoinAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

@@ -204,7 +204,8 @@ func (m *Member) awaitChoice(ctx context.Context) ([]int32, error) {
 }
 
 // probe asks to join, if a broker of the configuration has not responded. No such request succeeds before the founder has decided,
-// but its error shows a wrong cluster.id, password or certificate. probe returns that error, or nil once the founder has decided.
+// but a response can show the cluster, and an error shows a wrong cluster.id, password or certificate. probe returns such an error
+// only while a voter has not responded, because a founder does not need its bootstrap servers.
 func (m *Member) probe(ctx context.Context) error {
 	silent, _ := m.founder.awaited()
 	if len(silent) == 0 && len(m.cfg.Plan.Bootstrap) == 0 {
@@ -219,7 +220,11 @@ func (m *Member) probe(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}()
-	return fatalJoinError(ctx, m.requestJoin(ctx))
+	err := m.requestJoin(ctx)
+	if len(silent) == 0 {
+		return nil
+	}
+	return fatalJoinError(ctx, err)
 }
 
 func (m *Member) logWait(wait time.Duration) {

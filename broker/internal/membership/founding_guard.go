@@ -129,12 +129,12 @@ func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction)
 			return err
 		}
 	}
-	g.learnAddresses(other, own, theirs)
 	if own.Founding.isUndecided() {
-		g.member.founder.hear(other.Node, theirs.Founding)
-		return errStarting
+		g.member.founder.hear(other.Node, theirs.Founding) // first, because its wait can end while the addresses are saved
+		err = errStarting
 	}
-	return nil
+	g.learnAddresses(other, own, theirs)
+	return err
 }
 
 // refuse returns the error for a broker of another founding. If that has the better claim to this broker, it displaces it.

@@ -36,8 +36,8 @@ func parseVoters(entries []string) ([]Voter, error) {
 }
 
 // parseBootstrap validates the entries of controller.quorum.bootstrap.servers and returns them without this node's own
-// address, which is the only entry in Kafka's sample configuration.
-func (p Plan) parseBootstrap(entries []string) ([]string, error) {
+// address, which is the only entry in Kafka's sample configuration. That is the address of its listener, or of its entry in p.Voters.
+func (p Plan) parseBootstrap(self int32, entries []string) ([]string, error) {
 	var others []string
 	for _, address := range entries {
 		host, port, err := net.SplitHostPort(address)
@@ -46,7 +46,7 @@ func (p Plan) parseBootstrap(entries []string) ([]string, error) {
 		}
 		own := p.Controller != nil && port == strconv.Itoa(p.Controller.Port) &&
 			(host == p.Controller.Host || loopback(host) && loopback(p.Controller.Host))
-		if !own {
+		if !own && !slices.Contains(p.Voters, Voter{self, address}) {
 			others = append(others, address)
 		}
 	}
@@ -72,7 +72,7 @@ func (p *Plan) joinNodes(s *Broker) (err error) {
 	if p.Voters, err = parseVoters(s.voters); err != nil {
 		return err
 	}
-	if p.Bootstrap, err = p.parseBootstrap(s.bootstrapServers); err != nil {
+	if p.Bootstrap, err = p.parseBootstrap(s.NodeID, s.bootstrapServers); err != nil {
 		return err
 	}
 	named, others := "controller.quorum.voters names", len(p.Voters) > 1 || !p.Founds(s.NodeID)

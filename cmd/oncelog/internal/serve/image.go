@@ -43,7 +43,7 @@ func imageDefaults(properties map[string]string, clusterID string) {
 	keepEvents(properties)
 	setDefault(properties, cli.ResetSetting, strconv.FormatBool(!restrictsClients(properties)))
 	if voters := properties["controller.quorum.voters"]; strings.Contains(voters, "@localhost:") || strings.Contains(voters, "@127.0.0.1:") {
-		setDefault(properties, quorum.FoundingWait, "0") // no broker of another container can connect
+		setDefault(properties, quorum.FoundingWait, "0") // only brokers that share its network can connect
 	}
 }
 
