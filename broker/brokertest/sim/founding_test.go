@@ -53,6 +53,7 @@ type foundingTrial struct {
 	random   *rand.Rand
 	logger   *slog.Logger
 	delay    time.Duration // of each link
+	replaces bool          // it may remove brokers
 	hosts    []*host       // the present members, sorted by node id
 	lastNode int32
 	topics   int
@@ -95,6 +96,7 @@ func newFoundingTrial(t *testing.T, o *outcome, logger *slog.Logger) *foundingTr
 		t.Fatal(err)
 	}
 	f.delay = []time.Duration{0, 2 * time.Millisecond, 20 * time.Millisecond}[f.random.IntN(3)]
+	f.replaces = f.random.IntN(2) == 0
 	f.heal()
 	founders := []int32{1, 2, 3, 4, 5}[:[]int{1, 2, 2, 3, 3, 3, 5}[f.random.IntN(7)]]
 	for range founders {
@@ -127,8 +129,10 @@ func (f *foundingTrial) step(ctx context.Context, h *host) {
 		f.heal()
 	case draw < 5:
 		h.end(draw == 3)
-	case draw < 7 && f.founding != "" && f.lastNode < maxNode:
-		f.grow(ctx, draw == 6)
+	case draw < 7 && f.founding != "" && f.replaces && f.lastNode < maxNode:
+		f.grow(ctx, draw == 6 || len(f.hosts) > 2)
+	case draw < 9 && f.founding != "" && !f.replaces && len(f.hosts) == len(f.hosts[0].quorum):
+		f.grow(ctx, false)
 	case draw < 10 && h.hasCluster: // single steps rarely get here
 		later := f.where(func(other *host) bool { return other.hasCluster && !other.isFounder() })
 		f.wipeFoundersBeside(ctx, f.anyOf(append(later, h)))
@@ -204,20 +208,26 @@ func (f *foundingTrial) mostComplete(hosts []*host) (best *host) {
 	return best
 }
 
-// wipeFoundersBeside leaves keeper with the only copy of the cluster, and starts the others with empty disks. A voter is
-// mostly killed first, so that they must wait for it.
+// wipeFoundersBeside leaves keeper with the only copy of the cluster, and starts the others with empty disks, mostly with their
+// right lists. If they know keeper, it is killed first, so that they must wait for it.
 func (f *foundingTrial) wipeFoundersBeside(ctx context.Context, keeper *host) {
-	if keeper.isFounder() || keeper.isVoter && f.random.IntN(2) == 0 {
+	hasAllFounders := f.hosts[0].node == 1
+	if keeper.isFounder() || !hasAllFounders && f.random.IntN(2) == 0 {
 		keeper.end(false)
-	} else if keeper.runs && !keeper.isIsolated {
+	} else if hasAllFounders && keeper.runs && !keeper.isIsolated {
 		f.counts[guardedFoundings]++
 	}
 	others := f.where(func(h *host) bool { return h != keeper })
 	for _, h := range others {
 		f.wipe(h)
 	}
+	makesMistakes := f.random.IntN(3) == 0
 	for _, h := range others {
-		f.start(ctx, h, f.drawList(h))
+		list := h.quorum
+		if makesMistakes {
+			list = f.drawList(h)
+		}
+		f.start(ctx, h, list)
 	}
 }
 
@@ -341,7 +351,7 @@ func (f *foundingTrial) copyMetadata(source *host) {
 	}
 }
 
-// grow adds a broker. If there are five then, or if replaces is set, it removes the oldest one, which is a founder while one is left.
+// grow adds a broker. If replaces is set, it then removes the oldest one, which is a founder while one is left.
 func (f *foundingTrial) grow(ctx context.Context, replaces bool) {
 	if !f.settle(ctx) {
 		return
@@ -355,7 +365,7 @@ func (f *foundingTrial) grow(ctx context.Context, replaces bool) {
 		return
 	}
 	var err error
-	if replaces || len(f.hosts) > 5 {
+	if replaces {
 		err = f.removeOldest(ctx)
 	}
 	synctest.Sleep(10 * time.Second) // the controller chooses the voters
