@@ -38,3 +38,20 @@ func TestAnOpenedReplicaAlwaysQueriesItsLeader(t *testing.T) {
 		}
 	})
 }
+
+// Each query of a forgetful follower wakes the appends that the leader holds back. That must not put them off for good.
+func TestQueriesDoNotPutOffTheCommitIndex(t *testing.T) {
+	inSettledFleet(t, 3, 1, func(t *testing.T, f *fleet) {
+		leader := f.groupOn(1)
+		if _, err := leader.partition.Append(context.Background(), Append{Batch: plainBatch(1), Acks: -1}); err != nil {
+			t.Fatal(err)
+		}
+		for range 2*commitIdle/leaderlessInterval + 10 {
+			leader.transport.unquiesce()
+			synctest.Sleep(leaderlessInterval)
+		}
+		if got, want := f.groupOn(2).partition.HighWatermark(), leader.partition.HighWatermark(); got != want {
+			t.Errorf("the follower has the high watermark %d, want %d", got, want)
+		}
+	})
+}

@@ -30,10 +30,12 @@ func (t *groupTransport) quiesce(id raft.ServerID, args *raft.AppendEntriesReque
 	defer t.quiesced.Add(-1)
 	changed, informed := t.isFollowerCurrent(node, args)
 	if !informed && !t.prompt {
-		if t.holdAppend(args, commitIdle-resumeTimeout, changed, broken) {
+		// Any other wake-up sends the append. Raft's next one would wait anew, and a forgetful follower's queries would starve it.
+		isWoken := t.holdAppend(args, commitIdle-resumeTimeout, changed, broken)
+		if isWoken && t.isOutdated(node, args) {
 			return true
 		}
-		_, informed = t.isFollowerCurrent(node, args) // the response to the previous one may have arrived
+		changed, informed = t.isFollowerCurrent(node, args) // the response to the previous one may have arrived
 	}
 	if !informed || t.committed.Load() > args.LeaderCommitIndex {
 		return false
@@ -41,9 +43,14 @@ func (t *groupTransport) quiesce(id raft.ServerID, args *raft.AppendEntriesReque
 	return t.holdAppend(args, maxQuiesce, changed, broken)
 }
 
+// isOutdated reports whether the log has grown, more is committed, or the leadership has ended since Raft built args for node.
+func (t *groupTransport) isOutdated(node int32, args *raft.AppendEntriesRequest) bool {
+	return t.store.log.LastIndex() > args.PrevLogEntry || t.committed.Load() > args.LeaderCommitIndex || !t.leads(node, args.Term)
+}
+
 // holdAppend blocks on args, an append without entries, for one to two times the given time. It returns true as soon as
-// the append is outdated, because the log has grown or changed is closed. It returns false early if the pipeline ends.
-func (t *groupTransport) holdAppend(args *raft.AppendEntriesRequest, least time.Duration, changed, broken <-chan struct{}) (outdated bool) {
+// the log has grown or changed is closed. It returns false early if the pipeline ends.
+func (t *groupTransport) holdAppend(args *raft.AppendEntriesRequest, least time.Duration, changed, broken <-chan struct{}) (isWoken bool) {
 	if t.store.log.LastIndex() > args.PrevLogEntry {
 		return true
 	}
