@@ -77,7 +77,7 @@ func (r removal) run(ctx context.Context, drain bool) error {
 // Unregister removes the broker from the cluster and returns the number of replicas that it held. If it holds any,
 // unregister first moves them to other brokers if drain is set, and fails otherwise.
 func (r removal) Unregister(ctx context.Context, drain bool) (held int, err error) {
-	moves, held, err := r.plan(ctx, drain)
+	moves, held, err := r.plan(ctx, drain, nil)
 	switch {
 	case held > 0 && !drain:
 		return held, cli.Failed(cli.ExitFailed, "broker %d still has %d replicas; move them to the other brokers with: "+
@@ -99,7 +99,9 @@ const missingBrokerTimeout = 30 * time.Second
 // plan returns the reassignments that move all replicas off the broker (see drainOf), and the number of replicas that
 // it holds. If drain is set and there are too few other brokers, it retries for up to missingBrokerTimeout while more
 // may appear.
-func (r removal) plan(ctx context.Context, drain bool) (moves kadm.AlterPartitionAssignmentsReq, held int, err error) {
+func (r removal) plan(
+	ctx context.Context, drain bool, submitted kadm.AlterPartitionAssignmentsReq,
+) (moves kadm.AlterPartitionAssignmentsReq, held int, err error) {
 	for began, warned := time.Now(), false; ; {
 		under, err := r.Reassignments(ctx)
 		if err != nil {
@@ -109,7 +111,7 @@ func (r removal) plan(ctx context.Context, drain bool) (moves kadm.AlterPartitio
 		if err != nil {
 			return nil, 0, err
 		}
-		moves, held, errNoTarget := drainOf(meta, under, r.id)
+		moves, held, errNoTarget := drainOf(meta, under, submitted, r.id)
 		if errNoTarget == nil || !drain || time.Since(began) > missingBrokerTimeout || !r.moreBrokersExpected(ctx, meta) {
 			return moves, held, errNoTarget
 		}
@@ -211,7 +213,12 @@ func (r removal) moreBrokersExpected(ctx context.Context, meta kadm.Metadata) bo
 // Each replica goes to the least loaded broker that has no replica of the partition, and keeps its position in the
 // replica list. For the reassignments in progress (under), it starts from their target, and skips those that already
 // leave the broker, as when a drain is repeated. It returns an error if there are too few other brokers.
-func drainOf(meta kadm.Metadata, under kadm.ListPartitionReassignmentsResponses, id int32) (moves kadm.AlterPartitionAssignmentsReq, held int, err error) {
+//
+// It also skips a partition that has more replicas than its last move in submitted. Just after a move, Kafka's metadata can still
+// list both the old and the new replicas.
+func drainOf(
+	meta kadm.Metadata, under kadm.ListPartitionReassignmentsResponses, submitted kadm.AlterPartitionAssignmentsReq, id int32,
+) (moves kadm.AlterPartitionAssignmentsReq, held int, err error) {
 	load := map[int32]int{}
 	for _, b := range meta.Brokers {
 		if b.NodeID != id {
@@ -245,6 +252,9 @@ func drainOf(meta kadm.Metadata, under kadm.ListPartitionReassignmentsResponses,
 					continue
 				}
 			}
+			if last, found := submitted[p.Topic][p.Partition]; found && len(next) > len(last) {
+				continue
+			}
 			if next[at] = leastLoaded(load, next); next[at] < 0 {
 				err = cli.Failed(cli.ExitFailed, "%s-%d has %d replicas, but there are only %d other brokers: add a broker first, "+
 					"or reduce the replicas of the topic with kafka-reassign-partitions", p.Topic, p.Partition, len(p.Replicas), len(load))
@@ -277,7 +287,12 @@ const movePollInterval = 500 * time.Millisecond
 func (r removal) move(ctx context.Context, moves kadm.AlterPartitionAssignmentsReq, held int) error {
 	submitted := kadm.AlterPartitionAssignmentsReq{}
 	for left, reported := held, -1; ; {
-		if moves = withoutOutdated(moves, submitted); len(moves) > 0 {
+		for topic, partitions := range moves {
+			for partition, replicas := range partitions {
+				submitted.Assign(topic, partition, replicas)
+			}
+		}
+		if len(moves) > 0 {
 			results, err := r.admin.AlterPartitionAssignments(ctx, moves)
 			if err := errors.Join(err, results.Error()); err != nil {
 				return fmt.Errorf("move the replicas of broker %d: %w", r.id, err)
@@ -293,23 +308,12 @@ func (r removal) move(ctx context.Context, moves kadm.AlterPartitionAssignmentsR
 		if !sleep.For(ctx, movePollInterval) {
 			return fmt.Errorf("%d of %d replicas of broker %d are not moved yet; the moves continue, see kafka-reassign-partitions --list: %w", left, held, r.id, ctx.Err())
 		}
-		err := r.app.Retry(ctx, func() (err error) { moves, left, err = r.plan(ctx, true); return err }) // the controller may restart
+		err := r.app.Retry(ctx, func() (err error) { // the controller may restart
+			moves, left, err = r.plan(ctx, true, submitted)
+			return err
+		})
 		if err != nil {
 			return fmt.Errorf("moving the replicas of broker %d: %w", r.id, err)
 		}
 	}
-}
-
-// withoutOutdated returns the moves that would not give a partition more replicas than its last move in submitted, and adds
-// them to submitted. Just after a move, Kafka's metadata can still list both the old and the new replicas.
-func withoutOutdated(moves, submitted kadm.AlterPartitionAssignmentsReq) (current kadm.AlterPartitionAssignmentsReq) {
-	for topic, partitions := range moves {
-		for partition, replicas := range partitions {
-			if last, found := submitted[topic][partition]; !found || len(replicas) <= len(last) {
-				current.Assign(topic, partition, replicas)
-				submitted.Assign(topic, partition, replicas)
-			}
-		}
-	}
-	return current
 }

@@ -56,7 +56,7 @@ func TestDrain(t *testing.T) {
 		Brokers: kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}, {NodeID: 4}},
 		Topics:  kadm.TopicDetails{"orders": {Topic: "orders", Partitions: kadm.PartitionDetails{0: partition(0, 3, 1), 1: partition(1, 1, 3), 2: partition(2, 1, 2)}}},
 	}
-	moves, held, err := drainOf(meta, nil, 3)
+	moves, held, err := drainOf(meta, nil, nil, 3)
 	var want kadm.AlterPartitionAssignmentsReq
 	want.Assign("orders", 0, []int32{4, 1})
 	want.Assign("orders", 1, []int32{1, 2})
@@ -69,7 +69,7 @@ func TestDrain(t *testing.T) {
 		0: {Replicas: []int32{4, 1, 3}, RemovingReplicas: []int32{3}},
 		1: {Replicas: []int32{3, 1, 4, 2}, AddingReplicas: []int32{3}, RemovingReplicas: []int32{2}},
 	}}
-	moves, held, err = drainOf(moving, under, 3)
+	moves, held, err = drainOf(moving, under, nil, 3)
 	want = nil
 	want.Assign("orders", 1, []int32{2, 1, 4})
 	if err != nil || held != 2 || !reflect.DeepEqual(moves, want) {
@@ -77,31 +77,37 @@ func TestDrain(t *testing.T) {
 	}
 	// The metadata is older than the reassignments: it lists neither broker 3 nor broker 2 as a replica.
 	older := kadm.Metadata{Brokers: meta.Brokers, Topics: kadm.TopicDetails{"orders": {Topic: "orders", Partitions: kadm.PartitionDetails{0: partition(0, 1, 4), 1: partition(1, 1, 4)}}}}
-	if again, held, err := drainOf(older, under, 3); err != nil || held != 2 || !reflect.DeepEqual(again, moves) {
+	if again, held, err := drainOf(older, under, nil, 3); err != nil || held != 2 || !reflect.DeepEqual(again, moves) {
 		t.Errorf("by metadata older than the moves: got  %v, %d, %v\nwant %v", again, held, err, moves)
 	}
 	meta.Brokers = meta.Brokers[:1]
-	if _, held, err := drainOf(meta, nil, 3); held != 2 || err == nil || !strings.Contains(err.Error(), "add a broker first") {
+	if _, held, err := drainOf(meta, nil, nil, 3); held != 2 || err == nil || !strings.Contains(err.Error(), "add a broker first") {
 		t.Errorf("with one other broker: %d held, %v; want what to do", held, err)
 	}
-	if _, held, err := drainOf(meta, nil, 9); held != 0 || err != nil {
+	if _, held, err := drainOf(meta, nil, nil, 9); held != 0 || err != nil {
 		t.Errorf("a broker without replicas: %d held, %v", held, err)
 	}
 }
 
 // Metadata that still lists the old and the new replica of a finished move does not make a drain add a replica.
 func TestADrainKeepsTheReplicationFactor(t *testing.T) {
-	submitted := kadm.AlterPartitionAssignmentsReq{}
+	var submitted kadm.AlterPartitionAssignmentsReq
+	submitted.Assign("orders", 0, []int32{2})
 	for _, c := range []struct {
+		brokers  kadm.BrokerDetails
 		replicas []int32
 		moves    int
-	}{{[]int32{3}, 1}, {[]int32{2, 3}, 0}, {[]int32{3}, 1}} {
+	}{
+		{kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}}, []int32{3}, 1},
+		{kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}}, []int32{2, 3}, 0},
+		{kadm.BrokerDetails{{NodeID: 2}, {NodeID: 3}}, []int32{2, 3}, 0}, // nor fail for lack of a broker
+	} {
 		meta := kadm.Metadata{
-			Brokers: kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}},
+			Brokers: c.brokers,
 			Topics:  kadm.TopicDetails{"orders": {Partitions: kadm.PartitionDetails{0: {Topic: "orders", Replicas: c.replicas}}}},
 		}
-		planned, held, err := drainOf(meta, nil, 3)
-		if moves := withoutOutdated(planned, submitted); err != nil || held != 1 || len(moves) != c.moves {
+		moves, held, err := drainOf(meta, nil, submitted, 3)
+		if err != nil || held != 1 || len(moves) != c.moves {
 			t.Errorf("with the replicas %v: %v, %d held, %v; want %d moves", c.replicas, moves, held, err, c.moves)
 		}
 	}
