@@ -74,7 +74,11 @@ func CheckNotEmpty(cmd *cobra.Command, names ...string) error {
 		if list, ok := flag.Value.(pflag.SliceValue); ok {
 			values = list.GetSlice()
 		}
-		if flag.Changed && (len(values) == 0 || slices.Contains(values, "")) {
+		switch {
+		case !flag.Changed:
+		case len(values) > 1 && slices.Contains(values, ""):
+			return Usage("--%s has an empty value; remove it, or the comma beside it", name)
+		case len(values) == 0 || values[0] == "":
 			return Usage("--%s must not be empty", name)
 		}
 	}
