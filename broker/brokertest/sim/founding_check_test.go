@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance/verify"
@@ -60,6 +61,7 @@ func (f *foundingTrial) checkLogs() bool {
 
 // readMetadata returns a copy of each host's metadata, in the order of the hosts, and a function that closes them.
 func (f *foundingTrial) readMetadata() (copies []metadataCopy, closeAll func()) {
+	synctest.Wait()
 	for _, h := range f.hosts {
 		c, err := h.readMetadata()
 		if err != nil {

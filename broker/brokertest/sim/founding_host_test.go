@@ -133,7 +133,7 @@ type metadataCopy struct {
 	founding string // the checksum and the time of the first batch; empty if there is none
 }
 
-// readMetadata copies the metadata log of a broker, which may be running. The caller must close the copy.
+// readMetadata copies the metadata log of a broker, which must be down or blocked. The caller must close the copy.
 func (h *host) readMetadata() (metadataCopy, error) {
 	disk := vfs.NewMem()
 	if err := copyDirectory(disk, h.disk, metadataDirectory); err != nil {

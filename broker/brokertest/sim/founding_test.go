@@ -298,6 +298,7 @@ func (f *foundingTrial) write(ctx context.Context, h *host) error {
 		return err
 	}
 	f.counts[foundingRecords]++
+	synctest.Wait()
 	metadata, err := h.readMetadata()
 	if err != nil {
 		f.t.Fatal(err)
