@@ -431,7 +431,7 @@ func TestBrokerWithItsOwnClusterCannotJoinAnother(t *testing.T) {
 			t.Fatalf("the broker started; stop: %v", s.Stop())
 		}
 		lines := log.take()
-		if !strings.Contains(err.Error(), twoFoundings) || !strings.Contains(lines, "start them with empty data directories") {
+		if !strings.Contains(err.Error(), twoFoundings) || !strings.Contains(lines, "operating.md#if-the-metadata-is-lost") {
 			t.Errorf("the start failed with %v, and logged\n%s\nwant the cause and what to do", err, lines)
 		}
 		if got := brokersOf(t, c, 1); got != "[1 2 3]" {

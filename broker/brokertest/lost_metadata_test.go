@@ -178,3 +178,52 @@ func TestADiskIsReplacedAfterFoundersWere(t *testing.T) {
 		})
 	}
 }
+
+// A broker without a bootstrap server has copied the metadata, and is elected before a request to join has succeeded.
+func TestABrokerThatIsElectedDuringItsStartFinishesIt(t *testing.T) {
+	for _, other := range []int32{5, 6} { // one of them is the controller
+		t.Run(fmt.Sprint(other), func(t *testing.T) {
+			inScene(t, 3, []int32{1}, func(s *scene) {
+				s.move(true, s.Add(s.T), s.Add(s.T), s.Add(s.T))
+				for node := int32(1); node <= 3; node++ {
+					s.must(s.Remove(s.Context(), node))
+				}
+				s.replaceDisk(4)
+				synctest.Sleep(5 * time.Second)
+				s.link(s.Network.Cut, 4)
+				var start sync.WaitGroup
+				start.Go(func() { s.startWithin(time.Minute, 4) })
+				synctest.Sleep(1500 * time.Millisecond)
+				s.Network.HealAll()
+				synctest.Sleep(300 * time.Millisecond)
+				s.must(s.Kill(other))
+				start.Wait()
+			})
+		})
+	}
+}
+
+// A founder that was removed returns with an empty disk and its old configuration, which names none of the present brokers.
+func TestARemovedFounderFoundsNoSecondCluster(t *testing.T) {
+	for _, founders := range []int32{1, 2} {
+		t.Run(fmt.Sprint(founders), func(t *testing.T) {
+			inScene(t, int(founders), []int32{1}, func(s *scene) {
+				later := []int32{s.Add(s.T), s.Add(s.T), s.Add(s.T)}
+				s.move(true, later...)
+				s.write("of the first cluster", later...)
+				var removed []int32
+				for node := int32(1); node <= founders; node++ {
+					s.must(s.Remove(s.Context(), node))
+					s.Wipe(node)
+					removed = append(removed, node)
+				}
+				for _, node := range later {
+					s.restart(node)
+				}
+				s.startWithin(10*time.Second, removed...)
+				synctest.Sleep(5 * time.Second)
+				s.wantView(fmt.Sprint(founders+3, " brokers, topics [t]"), 1, later[0])
+			})
+		})
+	}
+}

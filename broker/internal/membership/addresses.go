@@ -42,6 +42,13 @@ func (m *Member) ofVoters(addresses map[int32]string) map[int32]string {
 	return kept
 }
 
+// knowsAllVoters reports whether the metadata log names voters, and this node knows the address of each.
+func (m *Member) knowsAllVoters() bool {
+	voters := m.metadata.Group().Voters()
+	isUnknown := func(node int32) bool { return !m.isKnownNode(node) }
+	return len(voters) > 0 && !slices.ContainsFunc(voters, isUnknown)
+}
+
 // isKnownNode reports whether node is this node or one whose address it knows.
 func (m *Member) isKnownNode(node int32) bool {
 	_, met := m.knownNodes()[node]
@@ -94,9 +101,21 @@ func (m *Member) FollowBrokers(image *cluster.Image) {
 	// connected until it has lost its vote, because the others must see that it is gone.
 	nodes, voters := m.addressesIn(image), m.metadata.Group().Voters()
 	for id, address := range m.knownNodes() {
-		if _, ok := nodes[id]; !ok && (!image.Left(id) || slices.Contains(voters, id)) {
+		if _, ok := nodes[id]; !ok && (!image.Left(id) || slices.Contains(voters, id) || m.isLastFounder(id, image)) {
 			nodes[id] = address
 		}
 	}
 	m.setKnownNodes(nodes)
+}
+
+// isLastFounder reports whether node has founded the cluster, and all its founders have left. The brokers keep dialing such a
+// node, because nothing else keeps the founders from founding a second cluster if they return with empty disks.
+func (m *Member) isLastFounder(node int32, image *cluster.Image) bool {
+	f, err := m.guard.ownFounding()
+	if err != nil {
+		m.cfg.Logger.Warn("could not read the founders of the cluster", "error", err)
+		return true // dialing a broker too many is harmless
+	}
+	isMember := func(founder int32) bool { return !image.Left(founder) }
+	return slices.Contains(f.Voters, node) && !slices.ContainsFunc(f.Voters, isMember)
 }

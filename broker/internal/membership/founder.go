@@ -29,7 +29,7 @@ import (
 //     needs no controller.
 //  4. Otherwise it writes the first entry when oncelog.founding.wait.ms has passed, and all voters have responded, name the same
 //     list, and have at most that entry. The wait lets a broker that is not in the list call; brokers dial a member that is down
-//     about once a second.
+//     about once a second, and also the last founder that was removed.
 //
 // The responses are the introductions of connections, which a founder refuses until it has decided. Two checks cover the time
 // after step 4. founding.conflicts separates logs whose first entries differ, and the first election of package replication needs

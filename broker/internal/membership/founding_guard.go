@@ -18,8 +18,7 @@ import (
 
 // errOtherFounding is the error for a broker whose cluster was founded separately.
 var errOtherFounding = errors.New("two clusters were founded with the same cluster.id, and their data cannot be merged. " +
-	"Stop the brokers of the cluster that you give up, and start them with empty data directories. See " +
-	manual.URL + "guides/operating.md#if-the-metadata-is-lost")
+	"Choose one, and take the steps in " + manual.URL + "guides/operating.md#if-the-metadata-is-lost")
 
 const (
 	// conflictLogInterval is the minimum time between two log lines about rejecting the same broker.

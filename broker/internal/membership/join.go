@@ -38,7 +38,7 @@ func (m *Member) AwaitMajority(ctx context.Context) error {
 		return m.metadata.WaitLed(ctx)
 	}
 	lastWarning := time.Now()
-	// An empty replica must hear from the voters before it accepts the log, and only the response to requestJoin has their addresses.
+	// An empty replica must hear from the voters before it accepts the log. The response to requestJoin has their addresses.
 	lacksAddresses := len(m.metadata.Group().Voters()) == 0
 	for mustJoin := !m.cfg.Plan.Founds(s.NodeID) || lacksAddresses; ; mustJoin = true {
 		if mustJoin {
@@ -54,6 +54,8 @@ func (m *Member) AwaitMajority(ctx context.Context) error {
 		}
 		wait, cancel := context.WithTimeout(ctx, metadataLeaderWait)
 		err := m.metadata.WaitLed(wait)
+		// An introduction has them too. This node may then be elected, and no request to join succeeds before it has started.
+		lacksAddresses = lacksAddresses && !m.knowsAllVoters()
 		// The leader may have learned of this node from a node that failed before it could respond. The next join request
 		// will get a response.
 		if err == nil && (lacksAddresses || !m.isKnownNode(m.metadata.Leader())) {
@@ -226,5 +228,12 @@ func (m *Member) AcceptJoin(ctx context.Context, from int32, q JoinRequest) Join
 	if err := m.metadata.JoinBroker(ctx, q.ID, q.Address, q.Rack); err != nil {
 		return JoinResponse{Error: kafkaerr.ToRemote(err)}
 	}
-	return JoinResponse{Nodes: m.addressesIn(m.image())}
+	image := m.image()
+	nodes := m.addressesIn(image)
+	for id, address := range m.knownNodes() {
+		if m.isLastFounder(id, image) {
+			nodes[id] = address
+		}
+	}
+	return JoinResponse{Nodes: nodes}
 }
