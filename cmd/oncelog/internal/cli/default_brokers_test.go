@@ -28,3 +28,15 @@ func TestAnEmptyAddressIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestATrailingCommaInTheBrokersIsNamed(t *testing.T) {
+	cmd := &cobra.Command{Use: "change", Run: func(*cobra.Command, []string) { t.Error("the command has run") }}
+	new(App).ClientFlagsOn(cmd)
+	root := &cobra.Command{Use: "oncelog", SilenceErrors: true, SilenceUsage: true}
+	root.AddCommand(cmd)
+	DefaultBrokersOn(root)
+	err := Execute(t.Context(), root, []string{"change", "-b", "broker:9092,"})
+	if err == nil || !strings.Contains(err.Error(), "comma") {
+		t.Errorf("got %v, want an error that names the comma", err)
+	}
+}
