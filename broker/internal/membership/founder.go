@@ -254,7 +254,7 @@ func (m *Member) warnOfAwaitedVoters() {
 			m.cfg.Logger.Warn("a new cluster needs the same controller.quorum.voters on all its voters: correct that setting",
 				"voters", m.founder.voters, "peer", node, "peer_voters", theirs)
 		default:
-			m.cfg.Logger.Warn("another voter waits for an existing cluster. If there is none, give that voter the same program and "+
+			m.cfg.Logger.Warn("another voter waits for an existing cluster. For a new cluster, give that voter the same program and "+
 				"the same controller.quorum.voters, and start it with an empty data directory", "voters", m.founder.voters, "peer", node)
 		}
 	}
