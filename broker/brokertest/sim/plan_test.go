@@ -224,7 +224,7 @@ func (w world) properties() map[string]string {
 		all["oncelog.fsync"] = "always"
 	}
 	if w.rebalances {
-		all["leader.imbalance.check.interval.seconds"] = "3"
+		all["leader.imbalance.check.interval.seconds"] = fmt.Sprint(rebalanceInterval.Seconds())
 	}
 	return all
 }

@@ -18,6 +18,9 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
+// rebalanceInterval is the time between two checks for preferred leaders, in the plans that have them.
+const rebalanceInterval = 3 * time.Second
+
 // compareReplicas kills all brokers at the same moment and compares the replicas of every partition. It reports
 // replica-differs, replica-behind for a replica that does not reach the end of the log, and replica-misplaced if the
 // nodes that hold a partition differ from the metadata.
@@ -31,7 +34,10 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 	if err != nil {
 		return nil, err
 	}
-	n.cluster.Network.HealAll()     // without delays, no entry is in flight at the end
+	n.cluster.Network.HealAll() // without delays, no entry is in flight at the end
+	if n.rebalances {
+		synctest.Sleep(2 * rebalanceInterval) // a preferred leader that has just returned writes an entry when it is elected
+	}
 	synctest.Sleep(2 * time.Second) // followers learn of the last commit within a second
 	for _, node := range n.nodes() {
 		n.machines[node].freeze() // or the last brokers could elect a leader while the first are killed
