@@ -19,7 +19,7 @@
 //
 // A try goes through these files in order:
 //
-//	try.go        runs the program repeatedly; schedule.go orders the runs, and round.go starts them
+//	try.go        runs the program repeatedly; schedule.go orders the runs, and round.go starts them when admission.go allows it
 //	learn.go      performs the baseline run, and records which requests the program sends
 //	missing.go    repeats that run if a topic did not exist yet, and may have changed the results
 //	places.go     finds where its results name their input records; pace.go decides when its work is done

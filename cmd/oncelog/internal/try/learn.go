@@ -144,6 +144,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *plan.Learned, e
 		return nil, err
 	}
 	l.CPUShare = t.used.Seconds() / l.Seconds
+	l.PeakMemory = t.peakMemory
 	l.FreeProcessors = after.freeSince(before, t.used.Seconds()/time.Since(t.began).Seconds())
 	t.learnRequests(l, p.working)
 	if err := s.learnResults(ctx, t, l); err != nil {

@@ -61,7 +61,7 @@ func TestHowManyRunsFit(t *testing.T) {
 	} {
 		l := &plan.Learned{Seconds: c.seconds, CPUShare: c.share, FreeProcessors: c.free}
 		s := &config.Settings{Timeout: time.Minute, TimeoutIsLeast: true}
-		if got := runsThatFit(l, 2, runLimit(s, l)); got != c.want {
+		if got := runsThatFit(l, 2, runLimit(s, l), 0); got != c.want {
 			t.Errorf("%s: %d runs at once, want %d", name, got, c.want)
 		}
 	}

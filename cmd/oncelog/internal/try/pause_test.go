@@ -75,7 +75,8 @@ func TestLongPausesStartFirstInSpareSlots(t *testing.T) {
 		concurrency, spare int
 		order              []int
 	}{{1, 0, []int{0, 1, 2, 3, 4}}, {2, 2, []int{0, 3, 4, 1, 2}}, {7, 1, []int{0, 3, 4, 2, 1}}} {
-		if order, spare := q.order(c.concurrency), q.spareSlots(c.concurrency, maxSlots); !slices.Equal(order, c.order) || spare != c.spare {
+		spare, _ := q.spareSlots(c.concurrency, maxSlots, 0)
+		if order := q.order(c.concurrency); !slices.Equal(order, c.order) || spare != c.spare {
 			t.Errorf("%+v: the order is %v, with %d spare slots", c, order, spare)
 		}
 	}

@@ -72,6 +72,7 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 	err := errors.Join(p.process.err, p.close())
 	t.programs = slices.DeleteFunc(t.programs, func(o *program) bool { return o == p })
 	t.used += p.process.used()
+	t.peakMemory = max(t.peakMemory, p.process.peakMemory())
 	for _, s := range p.services[:len(t.settings.Services)] {
 		t.connections = max(t.connections, s.listener.Peak())
 	}

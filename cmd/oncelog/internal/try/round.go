@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"os"
+	"runtime"
 	"sync"
+	"time"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
+	"github.com/oncelog/oncelog/internal/memory"
 )
 
 // errSettled ends the run with a backlog when the verdict cannot get worse. It is the only run that is worth ending.
@@ -25,31 +28,29 @@ type round struct {
 	paused int        // the runs with a long pause that are under way
 }
 
-// runMissing performs the runs that q lacks, at most concurrency at a time. When the time is over, it starts only the
-// control run. When the verdict is settled, it starts only the runs that --transactional-input asks for.
+// runMissing performs the runs that q lacks, at most concurrency at a time, apart from those in spare slots. When the time
+// is over, it starts only the control run. When the verdict is settled, it starts only the runs that --transactional-input asks for.
 func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) error {
-	spare := q.spareSlots(concurrency, s.slots)
-	s.concurrent, s.freeSlots = concurrency > 1, newSlotPool(concurrency+spare)
+	pausing, waiting := q.spareSlots(concurrency, s.slots, s.mostRuns(runtime.GOMAXPROCS(0), memory.Free(os.DirFS("/"))))
+	s.concurrent = concurrency > 1
+	s.freeSlots = newSlotPool(concurrency + pausing + waiting)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	unsettled, endBacklog := context.WithCancelCause(ctx)
 	defer endBacklog(nil)
 	r := &round{session: s, q: q, stop: stop, endBacklog: endBacklog}
 	s.endedRuns = r.listEnded
-	working, pausing := make(chan struct{}, concurrency), make(chan struct{}, spare)
+	admitted := newAdmission(concurrency, pausing, waiting, time.Duration(s.result.Learned.Seconds*float64(time.Second)))
 	var all sync.WaitGroup
-	for _, i := range q.order(concurrency) {
+	for _, i := range q.order(concurrency + waiting) {
 		if q.runs[i] != nil {
 			continue
 		}
-		semaphore, within := working, ctx
-		switch act := q.failures[i].Act; {
-		case act == plan.LongPause && len(pausing) < spare:
-			semaphore = pausing
-		case act == plan.Backlog:
+		within := ctx
+		if q.failures[i].Act == plan.Backlog {
 			within = unsettled
 		}
-		semaphore <- struct{}{}
+		semaphore := admitted.admit(q.failures[i].Act == plan.LongPause)
 		if ctx.Err() != nil {
 			break
 		}
@@ -57,8 +58,10 @@ func (s *session) runMissing(ctx context.Context, q *schedule, concurrency int) 
 			<-semaphore
 			continue
 		}
+		done := make(chan struct{})
+		all.Go(func() { admitted.release(semaphore, done) })
 		all.Go(func() {
-			defer func() { <-semaphore }()
+			defer close(done)
 			r.finish(within, i, s.runIfPossible(within, i+1, q.failures[i]))
 		})
 	}

@@ -74,15 +74,19 @@ func (q *schedule) order(concurrency int) []int {
 	return slices.Insert(others, min(1, len(others)), append(pauses, outages...)...)
 }
 
-// spareSlots returns how many of the long pauses that q lacks can run in addition to concurrency other runs. A paused program
-// needs one of the slots, but no processor.
-func (q *schedule) spareSlots(concurrency, slots int) (n int) {
+// spareSlots returns how many runs can go on in addition to concurrency others, because they need little CPU time: of the long pauses
+// that q lacks, and of the other runs, once they mostly wait. A paused program needs only one of the slots. The waiting runs get what
+// is left of most, the limit for all runs.
+func (q *schedule) spareSlots(concurrency, slots, most int) (pausing, waiting int) {
+	if concurrency == 1 {
+		return 0, 0
+	}
 	for i, f := range q.failures {
-		if f.Act == plan.LongPause && q.runs[i] == nil && concurrency > 1 && concurrency+n < slots {
-			n++
+		if f.Act == plan.LongPause && q.runs[i] == nil && concurrency+pausing < slots {
+			pausing++
 		}
 	}
-	return n
+	return pausing, max(most-concurrency-pausing, 0)
 }
 
 // tryAll runs the program under test once for each of the chosen failures, and stores the verdict in s.result. The default plan
@@ -291,9 +295,24 @@ func (q *schedule) listed(why string) (all []verdict.Run) {
 	return all
 }
 
-// concurrency returns the number of runs that may execute concurrently, given the resources that they share, the
-// processors, and the size of the input.
+// concurrency returns the number of runs that may work concurrently.
 func (s *session) concurrency() int {
+	l := &s.result.Learned
+	return min(runsThatFit(l, runtime.GOMAXPROCS(0), runLimit(&s.Settings, l), 0), s.runsWithResources())
+}
+
+// mostRuns returns the number of concurrent runs that fit if each also waits for a timer, given the free bytes of memory. They may use
+// half of these, and each may have two instances. It returns 0 if the program's need for memory is not known.
+func (s *session) mostRuns(processors int, free int64) int {
+	l := &s.result.Learned
+	if l.PeakMemory == 0 {
+		return 0
+	}
+	return min(runsThatFit(l, processors, runLimit(&s.Settings, l), autoCommit), s.runsWithResources(), int(free/2/(2*l.PeakMemory)))
+}
+
+// runsWithResources returns the number of concurrent runs that the resources which they share, and the size of the input, allow.
+func (s *session) runsWithResources() int {
 	outside := s.Settings.Before != "" || slices.ContainsFunc(s.Settings.Effects, config.IsOutside)
 	shared := outside && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || s.Settings.HasSlots() // a database or a file
 	if shared && s.slots == 0 || hasFixedPort(&s.Settings) {
@@ -303,8 +322,7 @@ func (s *session) concurrency() int {
 	for _, r := range s.Input {
 		size += (len(r.Key) + len(r.Value)) * max(s.Settings.Copies(), 1)
 	}
-	return min(runsThatFit(&s.result.Learned, runtime.GOMAXPROCS(0), runLimit(&s.Settings, &s.result.Learned)),
-		max(maxConcurrentInput/size, 1), cmp.Or(s.slots, math.MaxInt))
+	return min(max(maxConcurrentInput/size, 1), cmp.Or(s.slots, math.MaxInt))
 }
 
 // hasFixedPort reports whether all runs need the same port, for --post or --listen.
@@ -322,14 +340,14 @@ const fairShare = 0.1
 const maxWaiting = 6
 
 // runsThatFit returns the number of concurrent runs that the processors can serve, at least 1, based on the tested program's
-// CPU use in the baseline run (the one without failures). The runs should use about all processors: one program waits
-// for its session to time out while another starts. On a busy machine, each must still get the CPU time that it needs
-// within half of limit, the timeout of a run.
-func runsThatFit(l *plan.Learned, processors int, limit time.Duration) int {
-	share := max(l.CPUShare, 0.01)
-	needs := share * max(l.Seconds, 0.01)
+// CPU use in the baseline run (the one without failures). Each run is assumed to be idle for the time wait after such work.
+// The runs should use about all processors. On a busy machine, each must still get the CPU time that it needs within half of
+// limit, the timeout of a run.
+func runsThatFit(l *plan.Learned, processors int, limit, wait time.Duration) int {
+	share, seconds := max(l.CPUShare, 0.01), max(l.Seconds, 0.01)
+	needs := share * seconds
 	gets := min(max(share+l.FreeProcessors, fairShare), float64(processors))
-	most := min(math.Round(0.8*float64(processors)/share), limit.Seconds()/2*gets/needs)
+	most := min(math.Round(0.8*float64(processors)*(seconds+wait.Seconds())/needs), limit.Seconds()/2*gets/needs)
 	return min(max(int(most), 1), maxWaiting*processors)
 }
 

@@ -66,6 +66,7 @@ type trial struct {
 	starts     int
 	restarts   int           // of instances that exited by themselves
 	used       time.Duration // CPU time
+	peakMemory int64         // of one instance, in bytes
 	held       heldRequests
 	calls      callLog
 	poster     *poster // nil without --post

@@ -26,6 +26,7 @@ type Learned struct {
 	Session        int            `json:"session_ms,omitempty"` // the session timeout of its group
 	CPUShare       float64        `json:"cpu_share,omitempty"`  // the fraction of one processor that it used
 	FreeProcessors float64        `json:"free_processors"`      // processors that were idle meanwhile
+	PeakMemory     int64          `json:"-"`                    // the most bytes that one instance had; 0 if not known
 	CommitsFirst   bool           `json:"eager,omitempty"`      // it commits the offset of a record before it writes the result
 	NeverCommits   bool           `json:"never_commits,omitempty"`
 	Kinds          map[string]int `json:"kinds,omitempty"`  // requests by API
