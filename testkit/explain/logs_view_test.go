@@ -234,8 +234,11 @@ func TestADisplacedWriteIsNotChecked(t *testing.T) {
 		}
 		for i := range 64 {
 			ask[*kmsg.ProduceResponse](s, "other", 1, &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 1000, Topics: []kmsg.ProduceRequestTopic{busy}})
-			if i%21 == 0 { // before the ring drops events, and at the end
-				check("beside a busy topic", ", 1 stored,")
+			switch i {
+			case 0, 21, 42: // before the ring drops events
+				check("beside a busy topic", "1 sent, 0 acknowledged, 1 stored, 1 checked, 1 unanswered")
+			case 63:
+				check("once it is displaced", "-1 sent, -1 acknowledged, 1 stored, 0 checked, 1 unanswered")
 			}
 		}
 		p.play("a")
