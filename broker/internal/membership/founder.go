@@ -48,11 +48,12 @@ const (
 )
 
 // A founder holds the decision of a voter with an empty log, and the facts for it. Once choice is not undecided, it never
-// changes, and decided is closed.
+// changes, and decided is done.
 type founder struct {
 	self    int32
 	voters  []int32 // as configured, and sorted
-	decided chan struct{}
+	decided context.Context
+	finish  context.CancelFunc // of decided
 
 	mu        sync.Mutex         // guards the fields below
 	heard     map[int32]founding // the newest introduction of each broker
@@ -61,7 +62,8 @@ type founder struct {
 }
 
 func newFounder(self int32, voters []int32) *founder {
-	return &founder{self: self, voters: voters, decided: make(chan struct{}), heard: map[int32]founding{}}
+	decided, finish := context.WithCancel(context.Background())
+	return &founder{self: self, voters: voters, decided: decided, finish: finish, heard: map[int32]founding{}}
 }
 
 // chooseLocked applies steps 3 and 4 of the rule.
@@ -105,7 +107,7 @@ func (f *founder) update(change func()) {
 	change()
 	f.choice = f.chooseLocked()
 	if f.choice != undecided {
-		close(f.decided)
+		f.finish()
 	}
 }
 
@@ -185,7 +187,7 @@ func (m *Member) awaitChoice(ctx context.Context) ([]int32, error) {
 	defer warnings.Stop()
 	for {
 		select {
-		case <-f.decided:
+		case <-f.decided.Done():
 			if f.current() == foundCluster {
 				return f.voters, nil
 			}
@@ -213,13 +215,7 @@ func (m *Member) probe(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func() {
-		select {
-		case <-m.founder.decided: // the request would wait for the metadata, which the caller opens
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
+	defer context.AfterFunc(m.founder.decided, cancel)() // the request would then wait for the metadata, which the caller opens
 	err := m.requestJoin(ctx)
 	if len(silent) == 0 {
 		return nil
