@@ -54,7 +54,7 @@ those that are running. Start it on its machine:
   oncelog serve -c server.properties
 
 Pass flags such as --http, --token-file and --schema-registry to serve yourself.
-The command fails, and says what to copy or choose, if the brokers differ in their
+The command fails, and names the remedy, if the brokers differ in their
 settings, or have TLS or a login other than SCRAM for clients.
 
 New topics get replicas on it. Move existing ones with kafka-reassign-partitions.`,
