@@ -14,6 +14,10 @@ import (
 // common clients, and leaves a test time to end within Jest's default timeout of 5 s.
 const RetryTime = 2 * time.Second
 
+// WriteRetryTime is how long a client may take to repeat a write that has got no response, or a retriable error. franz-go first
+// refreshes its metadata, which it does at most every 5 s, and a service can have a backoff of its own.
+const WriteRetryTime = 10 * time.Second
+
 // A Stalled is a request whose outcome a rule puts off: it is held, delayed, left without a response, or sent again later.
 type Stalled struct {
 	Client string
@@ -42,7 +46,7 @@ func (t *Tracker) Stall(s Stalled) (end func()) {
 	})
 }
 
-// Stalls returns the requests that are stalled, or were until less than RetryTime ago, oldest first.
+// Stalls returns the requests that are stalled, or were until less than WriteRetryTime ago, oldest first.
 func (t *Tracker) Stalls() (stalls []Stalled) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,5 +59,5 @@ func (t *Tracker) Stalls() (stalls []Stalled) {
 }
 
 func (t *Tracker) pruneStallsLocked() {
-	maps.DeleteFunc(t.stalls, func(s *Stalled, _ int64) bool { return !s.Ended.IsZero() && time.Since(s.Ended) >= RetryTime })
+	maps.DeleteFunc(t.stalls, func(s *Stalled, _ int64) bool { return !s.Ended.IsZero() && time.Since(s.Ended) >= WriteRetryTime })
 }

@@ -27,6 +27,7 @@
 //	inputTime, lateInputTime     for input that a producer has not sent yet
 //	fetchTimeout, pollTimeout    for members that do not fetch
 //	traffic.RetryTime            for a client whose commit has failed
+//	traffic.WriteRetryTime       for a client whose write has failed
 //	openTime                     for a transaction at which a read stops
 package await
 

@@ -32,14 +32,14 @@ type Obstacle struct {
 // effects.
 func Decide(f *Facts, called time.Time) *Obstacle {
 	return first(skipped(f), stalled(f), unready(f), behind(f, true), openTransaction(f), unreadInput(f), noConsumer(f),
-		rejoining(f), retrying(f), busy(f, called))
+		rejoining(f), rewriting(f), retrying(f), busy(f, called))
 }
 
 // DecideRead is like Decide for a read. It waits only for connected groups and for faults, and its quiet period can begin before
 // the call.
 func DecideRead(f Facts) *Obstacle {
 	f.Groups = slices.DeleteFunc(slices.Clone(f.Groups), func(g Group) bool { return !g.Connected })
-	return first(stalled(&f), unready(&f), behind(&f, false), rejoining(&f), retrying(&f), busy(&f, time.Time{}))
+	return first(stalled(&f), unready(&f), behind(&f, false), rejoining(&f), rewriting(&f), retrying(&f), busy(&f, time.Time{}))
 }
 
 // first returns the first obstacle that is not nil. If several end by themselves, it gets the latest of their times.
@@ -109,24 +109,6 @@ func stalled(f *Facts) *Obstacle {
 		Text:   fmt.Sprintf("rule %s (%s) has hit a %s request of client %s, which is still open", s.Rule.ID, s.Rule.Act, s.API.Name(), s.Client),
 		Advice: []string{"Give the client a shorter timeout than the wait, or end the fault first"},
 	}
-}
-
-// retrying allows for the backoff of a client that a rule has hit.
-func retrying(f *Facts) *Obstacle {
-	o := new(Obstacle)
-	if hit := &f.Past.LastHit; !hit.IsZero() {
-		o.Text, o.Until = hit.String(), hit.Time()
-	}
-	for _, s := range f.Stalls {
-		if s.Ended.After(o.Until) && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics) {
-			o.Text, o.Until = fmt.Sprintf("a fault of rule %s (%s) ended", s.Rule.ID, s.Rule.Act), s.Ended
-		}
-	}
-	o.Text += fmt.Sprintf(" %s ago, and a client may still repeat its request", f.since(o.Until))
-	if o.Until = o.Until.Add(traffic.RetryTime); !f.Now.Before(o.Until) {
-		return nil
-	}
-	return o
 }
 
 // rejoining allows the members from before a reset the time to notice it. They do so with their next heartbeat, if they still run.

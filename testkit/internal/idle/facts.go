@@ -4,6 +4,7 @@
 //	facts.go     the facts, and the two settings
 //	past.go      the facts that come from events
 //	partition.go the facts that come from the history of fetches: who takes part, and what a group has skipped
+//	retries.go   how long a client may take to repeat a request that a rule has hit
 //	decide.go    the decision
 package idle
 

@@ -29,6 +29,8 @@ func (a *Activity) String() string {
 	switch e := &a.event; e.Kind {
 	case event.Append:
 		return fmt.Sprintf("client %s wrote to %s", e.Client, e.Topic)
+	case event.Duplicate:
+		return fmt.Sprintf("client %s repeated a write to %s", e.Client, e.Topic)
 	case event.Commit, event.Delivery:
 		return fmt.Sprintf("group %s made progress in %s", e.Group, e.Topic)
 	case event.Transaction:
@@ -75,6 +77,8 @@ type Past struct {
 	Former  map[string]time.Time     // the groups that had members at a reset, and have had none since, with its time
 	Written map[progress.Place]int64 // the newest offset that a client other than send has written
 
+	FailedWrites []*FailedWrite // that may still be repeated
+
 	scope        *Scope
 	offsets      map[groupPlace]int64 // the newest committed ones
 	hasMembers   map[string]bool      // by group
@@ -111,6 +115,10 @@ func PastOf(events iter.Seq[*event.Event], scope *Scope, known Start, mark Stamp
 	for e := range events {
 		isOfTest := stampOf(e).After(p.Began)
 		hadRequests = hadRequests || !isOfTest && (e.Kind == event.Request || e.Kind == event.Append)
+		failed := failedWriteOf(e)
+		if failed != nil && isOfTest {
+			p.FailedWrites = append(p.FailedWrites, failed)
+		}
 		if p.followMembers(e); !p.isActivity(e) {
 			continue
 		}
@@ -118,6 +126,7 @@ func PastOf(events iter.Seq[*event.Event], scope *Scope, known Start, mark Stamp
 			p.addOfTest(e)
 		}
 	}
+	p.FailedWrites = unrepeated(p.FailedWrites, events, scope)
 	switch {
 	case p.Began == known.Began && known.FirstRecord != 0 && known.FirstRecord != math.MaxInt64:
 		p.FirstRecord = known.FirstRecord
@@ -181,7 +190,7 @@ func (p *Past) isActivity(e *event.Event) (is bool) {
 		is = p.transactions[e.TransactionalID]
 		p.transactions[e.TransactionalID] = is && !strings.HasPrefix(e.State, "Complete")
 		return is
-	case event.Append, event.Group, event.Delivery:
+	case event.Append, event.Duplicate, event.Group, event.Delivery:
 		is = true
 	case event.Commit: // a timer repeats the last commit, but not in a transaction
 		at := groupPlace{e.Group, progress.Place{Topic: e.Topic, Partition: e.Partition}}
