@@ -11,25 +11,20 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 )
 
-func TestIsolatedBrokerKeepsItsAddressAndDirectory(t *testing.T) {
+func TestIsolatedBrokerIgnoresTheVariablesOfTheApplication(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	cmd := command(t, "dev", "--isolated", "--port", "0", "--topic", "orders", "-o", "json")
+	cmd := command(t, "dev", "--isolated", "--port", "0", "-o", "json")
 	cmd.Env = append(cmd.Env, "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://other.invalid:9093", "KAFKA_LOG_DIR="+dir,
-		"KAFKA_COMPRESSION_TYPE=none", "KAFKA_NUM_PARTITIONS=3")
+		"KAFKA_COMPRESSION_TYPE=none", "KAFKA_MESSAGE_MAX_BYTES=10000000")
 	p := launchCommand(t, cmd)
 	p.awaitBanner(t)
-	if code, _, errOut := execute(t, "one\n", "produce", "orders", "--partition", "2", "-b", p.Bootstrap); code != cli.ExitOK {
-		t.Errorf("produce to the third partition: exit %d, %s", code, errOut)
+	code, _, errOut := execute(t, strings.Repeat("x", 3_000_000), "produce", "scans", "-b", p.Bootstrap)
+	if code != cli.ExitFailed || !strings.Contains(errOut, "MESSAGE_TOO_LARGE") {
+		t.Errorf("a record of 3 MB: exit %d, %s", code, errOut)
 	}
 	if _, err := os.Stat(dir); err == nil {
 		t.Errorf("the broker has created %s", dir)
-	}
-	p.kill()
-	for _, name := range []string{"KAFKA_ADVERTISED_LISTENERS", "KAFKA_LOG_DIR", "KAFKA_COMPRESSION_TYPE"} {
-		if !strings.Contains(p.errs.String(), "oncelog: warning: the variable "+name+" is skipped: ") {
-			t.Errorf("no warning names %s:\n%s", name, p.errs)
-		}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -42,7 +41,6 @@ type devFlags struct {
 	faults    bool
 	strict    *bool // nil unless --strict is given
 	tethered  bool  // exit when standard input ends
-	isolated  bool  // skip the KAFKA_* variables that are not meant for this broker
 
 	listener string // name of the listener for clients, if dev chooses its address
 	security devSecurity
@@ -100,8 +98,7 @@ under the subject orders-value, after a fixture is loaded. The file ends in .avs
 An Avro file can use the types of earlier --schema flags.
 
 KAFKA_* variables are settings, as in Kafka's container image. With --isolated, which the test
-packages pass, those that set an address or a directory, or that a broker would reject, are
-skipped with a warning: they are probably meant for your application or for another broker.
+packages pass, the broker ignores them, because they are meant for your application. Pass --set.
 
 With --strict, or the variable ONCELOG_STRICT=1, clients meet in every run several states of Kafka
 that oncelog otherwise skips, such as a new topic that is still unknown. The first member of a
@@ -130,10 +127,6 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 				f.strict = &strict
 			}
 			ctx := cmd.Context()
-			if f.isolated {
-				f.inherited = inherit(ctx, os.Environ(), f.brokers)
-				f.warnings = f.inherited.warnings()
-			}
 			if f.tethered {
 				ctx, _ = cancelAtEOF(ctx, a)
 			}
@@ -159,7 +152,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	flags.BoolVar(&f.headless, "headless", false, "do not serve HTTP: no console, no metrics")
 	flags.StringVar(&f.logDirs, "log-dirs", "", "keep the data in this directory")
 	flags.BoolVar(&f.tethered, untilEOF, false, "end when standard input ends, as it does when the program that started this one dies")
-	flags.BoolVar(&f.isolated, "isolated", false, "skip KAFKA_* variables that set addresses or directories, or are invalid for a broker")
+	flags.BoolVar(&f.isolated, "isolated", false, "ignore the KAFKA_* variables; for the broker of a test")
 	flags.BoolVar(&ownSession, "new-session", false, "leave the terminal's process group; for the package for Java, which cannot ask for that")
 	flags.Lookup("new-session").Hidden = true
 	a.FormatFlag(cmd)

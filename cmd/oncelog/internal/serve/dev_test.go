@@ -3,7 +3,6 @@ package serve
 import (
 	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -37,42 +36,23 @@ func TestDevDoesNotWaitForACluster(t *testing.T) {
 	}
 }
 
-func TestInherit(t *testing.T) {
-	for _, c := range []struct {
-		name          string
-		brokers       int
-		kept, skipped []string
-	}{
-		{"valid settings", 1, []string{"KAFKA_NODE_ID=0", "KAFKA_NUM_PARTITIONS=3", "KAFKA_ONCELOG_SCHEMA_REGISTRY=on"}, nil},
-		{"variables of the application", 1, []string{"KAFKA_BROKERS=kafka:9092", "KAFKA_TOPIC=orders"}, []string{"KAFKA_PORT=9092"}},
-		{"a Compose file", 1, []string{"KAFKA_CFG_NUM_PARTITIONS=2"}, []string{
-			"KAFKA_LISTENERS=PLAINTEXT://:9092", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9093", "KAFKA_LOG_DIRS=/data",
-			"KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092", "KAFKA_ADVERTISED_HOST_NAME=kafka", "KAFKA_ADVERTISED_PORT=1",
-			"KAFKA_CONTROLLER_QUORUM_VOTERS=1@kafka:9093", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER", "KAFKA_LOG_DIR=/data",
-			"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:SSL", "KAFKA_INTER_BROKER_LISTENER_NAME=INNER",
-			"KAFKA_PROCESS_ROLES=controller", "KAFKA_ONCELOG_SCHEMA_REGISTRY=:8081", "KAFKA_ADVERTISED_LISTENER=misspelled",
-		}},
-		{"values that a broker rejects", 1, []string{"KAFKA_NUM_PARTITIONS=3"}, []string{
-			"KAFKA_COMPRESSION_TYPE=none", "KAFKA_REQUEST_TIMEOUT_MS=30s", "KAFKA_CLIENT_USERS=anna", "KAFKA_AUTHORIZER_CLASS_NAME=com.Own",
-		}},
-		{"a value that a later one makes valid", 1, []string{
-			"KAFKA_GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS=100", "KAFKA_GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS=100",
-		}, []string{"KAFKA_COMPRESSION_TYPE=none"}},
-		{"the id of one broker in a cluster", 3, nil, []string{"KAFKA_NODE_ID=1", "KAFKA_BROKER_ID=1"}},
+func TestIsolatedBrokerIgnoresVariables(t *testing.T) {
+	settings := []string{"listeners=SASL_PLAINTEXT://localhost:0", "num.partitions=${env:KAFKA_ORDERS}", "config.providers=env",
+		"config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider"}
+	t.Setenv("KAFKA_ORDERS", "4")
+	want, err := (&brokerFlags{isolated: true, set: settings}).properties()
+	if err != nil || want["num.partitions"] != "4" {
+		t.Fatalf("a placeholder that names a variable: %v, %v", want, err)
+	}
+	for name, value := range map[string]string{
+		"KAFKA_MESSAGE_MAX_BYTES": "10000000", "KAFKA_CFG_LOG_RETENTION_HOURS": "1", "KAFKA_PORT": "9092", "KAFKA_LOG_DIRS": "/data",
+		"KAFKA_OPTS": loginFileOption + "client.jaas",
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			in := inherit(t.Context(), slices.Concat(c.kept, c.skipped, []string{"ALLOW_PLAINTEXT_LISTENER=no"}), c.brokers)
-			if got := slices.Sorted(slices.Values(in.variables)); !slices.Equal(got, c.kept) {
-				t.Errorf("kept %v, want %v; skipped %v", got, c.kept, in.skipped)
-			}
-			var names []string
-			for _, variable := range c.skipped {
-				name, _, _ := strings.Cut(variable, "=")
-				names = append(names, name)
-			}
-			slices.Sort(names)
-			if got := slices.Sorted(maps.Keys(in.skipped)); !slices.Equal(got, names) {
-				t.Errorf("skipped %v, want %v", got, names)
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(name, value)
+			got, err := (&brokerFlags{isolated: true, set: settings}).properties()
+			if err != nil || !maps.Equal(got, want) {
+				t.Errorf("got %v, %v; want %v", got, err, want)
 			}
 		})
 	}

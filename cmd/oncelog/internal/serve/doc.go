@@ -15,7 +15,6 @@
 //	dev.go                 oncelog dev
 //	dev_cluster.go         plans a cluster of several brokers
 //	dev_processes.go       runs each broker in a process of its own
-//	dev_environment.go     selects the variables that a test's broker inherits
 //	dev_files.go           keeps dev from overwriting the user's files
 //	dev_listener.go        gives the listener for clients the address of --port
 //	dev_schemas.go         registers the schemas of --schema

@@ -35,9 +35,9 @@ type brokerFlags struct {
 	asImage  bool          // read environment variables as Kafka's container images do
 	registry string        // address of the schema registry; empty if there is none
 
-	inherited    *inherited // replaces the process's KAFKA_* variables; nil without dev --isolated
-	warnings     []string   // about the flags and the environment, for the banner
-	registryFree bool       // the schema registry takes a free port if its default is taken
+	isolated     bool     // ignore the KAFKA_* variables
+	warnings     []string // about the flags and the environment, for the banner
+	registryFree bool     // the schema registry takes a free port if its default is taken
 
 	troubles bool // log the troubles of clients, if the brokers keep events
 
@@ -75,8 +75,10 @@ func (f *brokerFlags) properties() (map[string]string, error) {
 		maps.Copy(properties, read)
 	}
 	variables := os.Environ()
-	if f.inherited != nil {
-		variables = f.inherited.variables
+	javaOptions := os.Getenv("KAFKA_OPTS")
+	if f.isolated {
+		variables = nil
+		javaOptions = ""
 	}
 	fromEnvironment, err := environmentProperties(variables, f.asImage)
 	if err != nil {
@@ -109,7 +111,7 @@ func (f *brokerFlags) properties() (map[string]string, error) {
 		f.warnings = append(f.warnings, warnings...)
 		imageDefaults(properties, os.Getenv("CLUSTER_ID")) // before KAFKA_OPTS, which can refer to these listeners
 	}
-	return properties, applyJavaOptions(properties, os.Getenv("KAFKA_OPTS"))
+	return properties, applyJavaOptions(properties, javaOptions)
 }
 
 // levels parses the --feature flags into a map from feature name to level.

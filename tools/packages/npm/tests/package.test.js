@@ -43,11 +43,17 @@ test('await using accepts a broker that has already stopped', async () => {
   assert.throws(() => process.kill(kafka.pid, 0), { code: 'ESRCH' })
 })
 
-test('a variable of the project is skipped', async t => {
-  process.env.KAFKA_COMPRESSION_TYPE = 'none'
-  t.after(() => { delete process.env.KAFKA_COMPRESSION_TYPE })
-  const [[warning], kafka] = await Promise.all([once(process, 'warning'), oncelog.start()])
-  assert.match(warning.message, /KAFKA_COMPRESSION_TYPE is skipped/)
+test('a variable of the project is ignored', async t => {
+  process.env.KAFKA_MESSAGE_MAX_BYTES = '10000000'
+  t.after(() => { delete process.env.KAFKA_MESSAGE_MAX_BYTES })
+  await using kafka = await oncelog.start()
+  await assert.rejects(kafka.send('scans', 'x'.repeat(3_000_000)), /does not accept this record/)
+})
+
+test('a warning of the broker is shown', async () => {
+  const started = oncelog.start('--set', 'advertised.listeners=PLAINTEXT://elsewhere.invalid:9093')
+  const [[warning], kafka] = await Promise.all([once(process, 'warning'), started])
+  assert.match(warning.message, /advertised.listeners=.* is ignored/)
   await kafka.stop()
 })
 

@@ -153,12 +153,21 @@ def test_what_is_missing_is_named():
             _ = kafka.schema_registry
 
 
-def test_variables_of_the_project_are_skipped(monkeypatch, tmp_path):
+@pytest.mark.filterwarnings("error")
+def test_variables_of_the_project_are_ignored(monkeypatch, tmp_path):
     monkeypatch.setenv("KAFKA_LOG_DIR", str(tmp_path))
     monkeypatch.setenv("KAFKA_COMPRESSION_TYPE", "none")
-    with pytest.warns(RuntimeWarning, match="KAFKA_(LOG_DIR|COMPRESSION_TYPE) is skipped") as seen, oncelog.start():
+    monkeypatch.setenv("KAFKA_MESSAGE_MAX_BYTES", "10000000")
+    with oncelog.start() as kafka:
         assert list(tmp_path.iterdir()) == []
-    assert len(seen) == 2
+        with pytest.raises(RuntimeError, match="does not accept this record"):
+            kafka.send("scans", "x" * 3_000_000)
+
+
+def test_a_warning_of_the_broker_is_shown():
+    flags = ["--set", "advertised.listeners=PLAINTEXT://elsewhere.invalid:9093"]
+    with pytest.warns(RuntimeWarning, match="advertised.listeners=.* is ignored"), oncelog.start(*flags):
+        pass
 
 
 def test_a_forked_worker_does_not_keep_the_broker():

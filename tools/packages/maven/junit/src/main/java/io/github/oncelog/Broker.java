@@ -68,7 +68,7 @@ public final class Broker {
         }
         all.addAll(flags);
         try {
-            return new BrokerProcess(all, System.getenv());
+            return new BrokerProcess(all);
         } catch (IOException e) {
             throw new UncheckedIOException(e.getMessage(), e);
         }

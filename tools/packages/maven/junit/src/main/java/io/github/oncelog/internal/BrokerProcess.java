@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -30,19 +29,15 @@ public final class BrokerProcess {
      * Starts a broker on a free port, and waits until it is ready. Its warnings from that time go to standard error.
      *
      * @param flags more flags of {@code oncelog dev}
-     * @param environment the broker's environment variables
      * @throws IOException if the broker does not start; the message contains its output
      */
-    public BrokerProcess(List<String> flags, Map<String, String> environment) throws IOException {
+    public BrokerProcess(List<String> flags) throws IOException {
         List<String> command = new ArrayList<>(List.of(Program.path().toString(), "dev", "--until-eof", "--isolated", "--port", "0"));
         command.add("--new-session"); // Ctrl-C must not reach the broker, because shutdown hooks still use it.
         command.addAll(flags);
         command.addAll(List.of("-o", "json"));
         // One pipe keeps the order, so all warnings of the start come before the banner.
-        ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
-        builder.environment().keySet().retainAll(environment.keySet());
-        environment.forEach(builder.environment()::putIfAbsent);
-        process = builder.start();
+        process = new ProcessBuilder(command).redirectErrorStream(true).start();
         BufferedReader output = process.inputReader(StandardCharsets.UTF_8);
         banner = readBanner(output);
         log().lines().forEach(BrokerProcess::showWarning);

@@ -113,11 +113,8 @@ public final class Hooks {
     }
 
     private static BrokerProcess start(Plan plan) {
-        Map<String, String> environment = new HashMap<>(System.getenv());
-        // Spring's broker reads no variables, so they must not change the result of a test here either.
-        environment.keySet().removeIf(name -> name.startsWith("KAFKA_"));
         try {
-            return new BrokerProcess(plan.flags(), environment);
+            return new BrokerProcess(plan.flags());
         } catch (IOException e) {
             throw EmbeddedOncelog.refusal(e.getMessage(), e);
         }
