@@ -64,8 +64,8 @@ class Broker:
         """Write one record for each value, and wait until all are acknowledged.
 
         A value or key is text, bytes or None. Anything else is JSON, and is encoded with the topic's schema if it has
-        one. The keyword arguments apply to all records. A missing topic is created.
-        Fault rules for requests do not apply to these writes.
+        one. A Decimal is a number with all its digits. The keyword arguments apply to all records.
+        A missing topic is created. Fault rules for requests do not apply to these writes.
         """
         if key is not None and not values:
             raise TypeError("a record needs a value, which is None for a tombstone")

@@ -5,6 +5,8 @@ from base64 import b64encode
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
+from decimal import Decimal
+from uuid import uuid4
 
 Headers = Mapping[str, str | bytes | None] | Iterable[tuple[str, str | bytes | None]]
 
@@ -41,7 +43,17 @@ def timestamp_of(timestamp: datetime | int | None) -> dict[str, object]:
 def body_of(shared: dict[str, object], values: Iterable[object]) -> bytes:
     """Return one line for each value, with the shared fields."""
     lines = (shared | fields_of("value", value) for value in values)
-    return "\n".join(json.dumps(line, ensure_ascii=False, allow_nan=False) for line in lines).encode()
+    mark = uuid4().hex  # json cannot write a number from its digits, so the quotes around them are removed afterwards
+
+    def marked(content: object) -> str:
+        if not isinstance(content, Decimal):
+            raise TypeError(f"Object of type {type(content).__name__} is not JSON serializable")
+        if not content.is_finite():
+            raise ValueError(f"JSON has no number for {content!r}")
+        return f"{mark}{content}{mark}"
+
+    text = "\n".join(json.dumps(line, ensure_ascii=False, allow_nan=False, default=marked) for line in lines)
+    return text.replace(f'"{mark}', "").replace(f'{mark}"', "").encode()
 
 
 def _base64(text: str | bytes | None) -> str | None:

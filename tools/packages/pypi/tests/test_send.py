@@ -2,6 +2,7 @@
 
 import json
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 from urllib.request import Request, urlopen
 
 import pytest
@@ -31,6 +32,24 @@ def test_encodes_with_the_schemas_of_the_registry(kafka):
     with pytest.raises(RuntimeError, match="no record was sent: line 2: value_json does not fit"):
         kafka.send("orders", 2, {"id": 3})
     assert [(r.key, r.value) for r in kafka.records("orders")] == [(b"\0\0\0\0\1\2k", b"\0\0\0\0\2\2")]
+
+
+def test_a_decimal_keeps_its_digits(kafka):
+    kafka.send("orders", Decimal("1.10"), {"sum": [Decimal("12345678901234567890.123456789")]}, key=Decimal("1E+3"))
+    expected = [(b"1E+3", b"1.10"), (b"1E+3", b'{"sum":[12345678901234567890.123456789]}')]
+    assert [(record.key, record.value) for record in kafka.records("orders")] == expected
+    with pytest.raises(ValueError, match="NaN"):
+        kafka.send("orders", Decimal("NaN"))
+    with pytest.raises(TypeError, match="type set"):
+        kafka.send("orders", {1})
+
+
+def test_a_decimal_is_encoded_with_its_schema(tmp_path):
+    schema = tmp_path / "price.avsc"
+    schema.write_text('{"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}')
+    with oncelog.start("--schema", f"prices-value={schema}") as kafka:
+        kafka.send("prices", Decimal("12345678901234567890.10"))
+        assert int.from_bytes(kafka.records("prices")[0].value[6:]) == 1234567890123456789010
 
 
 def test_no_rule_hits_a_send(kafka):
