@@ -110,6 +110,7 @@ fi
 run boot
 run embedded -Dboot.version=$usual
 if test -n "${ALL-}"; then
+  rm -r plain/target plain/src/test/java/orders/ParameterizedClassTest.java # the oldest JUnit has no such classes
   run plain -Djunit.version=$oldest_junit
   run embedded -Dboot.version=$oldest
   run embedded -Dboot.version=$newest

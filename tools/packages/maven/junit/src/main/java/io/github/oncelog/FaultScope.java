@@ -19,6 +19,7 @@ final class FaultScope {
     private final List<FaultRule> endedEarly = new ArrayList<>();
     private final List<TopicRead> reads = new ArrayList<>();
     private boolean ended;
+    private boolean betweenInvocations;
 
     private FaultScope(String id) {
         this.id = id;
@@ -107,9 +108,18 @@ final class FaultScope {
         return other.id.startsWith(id + "/");
     }
 
+    /** Sets whether this is the scope of a class that JUnit invokes several times, outside of its methods for all tests. */
+    synchronized void setBetweenInvocations(boolean between) {
+        betweenInvocations = between;
+    }
+
     synchronized FaultRule add(Api api, String rule) throws IOException, InterruptedException {
         if (id.equals(CONSTRUCTOR)) {
             throw new IllegalStateException("fault() cannot be called in a constructor; call it in the test, @BeforeEach or @BeforeAll");
+        }
+        if (betweenInvocations) { // The oldest supported JUnit has no callback for the end of an invocation.
+            throw new IllegalStateException("fault() cannot be called before or after an invocation of a parameterized class, "
+                    + "because the rule would last into the next one; call it in the test or in @BeforeEach");
         }
         if (ended) {
             throw new IllegalStateException("a fault ends with the body of its test, so call fault() in the test or in @BeforeEach");

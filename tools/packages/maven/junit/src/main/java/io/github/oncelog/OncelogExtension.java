@@ -1,6 +1,7 @@
 package io.github.oncelog;
 
 import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.extension.AfterAllCallback;
@@ -32,6 +33,19 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
         }
         Frameworks.stopCachedConsumers(testClass);
         beginFaults(context);
+        scopeOf(context).setBetweenInvocations(isClassTemplate(context));
+    }
+
+    @Override
+    public void interceptBeforeAllMethod(Invocation<Void> invocation, ReflectiveInvocationContext<Method> method, ExtensionContext context)
+            throws Throwable {
+        forWholeClass(context, invocation);
+    }
+
+    @Override
+    public void interceptAfterAllMethod(Invocation<Void> invocation, ReflectiveInvocationContext<Method> method, ExtensionContext context)
+            throws Throwable {
+        forWholeClass(context, invocation);
     }
 
     @Override
@@ -48,7 +62,7 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
     @Override
     public void afterTestExecution(ExtensionContext context) {
         context.getExecutionException().ifPresent(TestRun.of(context)::explain); // the end of a rule changes what the broker can explain
-        context.getStore(NAMESPACE).get(context.getUniqueId(), FaultScope.class).endBody(mustHappen(context));
+        scopeOf(context).endBody(mustHappen(context));
     }
 
     @Override
@@ -117,6 +131,25 @@ final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, Bef
 
     private static void beginFaults(ExtensionContext context) {
         context.getStore(NAMESPACE).put(context.getUniqueId(), FaultScope.begin(context.getUniqueId()));
+    }
+
+    private static FaultScope scopeOf(ExtensionContext context) {
+        return context.getStore(NAMESPACE).get(context.getUniqueId(), FaultScope.class);
+    }
+
+    /** Reports whether JUnit invokes a class several times, as it does a {@code @ParameterizedClass}. */
+    private static boolean isClassTemplate(ExtensionContext context) {
+        return context.getUniqueId().matches(".*/\\[(nested-)?class-template:[^/]*");
+    }
+
+    /** Runs a method whose rules belong to all tests of its class. */
+    private static void forWholeClass(ExtensionContext context, Invocation<Void> invocation) throws Throwable {
+        scopeOf(context).setBetweenInvocations(false);
+        try {
+            invocation.proceed();
+        } finally {
+            scopeOf(context).setBetweenInvocations(isClassTemplate(context));
+        }
     }
 
     private static void endFaults(ExtensionContext context) {
