@@ -151,6 +151,12 @@ func (b *Broker) ResetAllowed() bool { return b.core.ResetAllowed() }
 // Errors: ErrResetDisabled; ErrClosed; NOT_CONTROLLER if no majority of the brokers is running.
 func (b *Broker) Reset(ctx context.Context) error { return b.core.Reset(ctx) }
 
+// ResetWithTopics is like Reset, and then creates the topics as EnsureNewTopic does. Call it within WhileClientsWait, or a
+// client can create them first.
+func (b *Broker) ResetWithTopics(ctx context.Context, topics []NewTopic) error {
+	return b.core.ResetWithTopics(ctx, topics)
+}
+
 // CheckAfterReset returns an error if the broker's own client (see Access) could not create these topics after a Reset,
 // or could not write to them. For the coordinators' topics, only the name is used. index is the position in topics that
 // the error is about, or -1.
@@ -269,6 +275,7 @@ type brokerAPI interface {
 	Clear(ctx context.Context) (notes []string, err error)
 	ResetAllowed() bool
 	Reset(ctx context.Context) error
+	ResetWithTopics(ctx context.Context, topics []NewTopic) error
 	CheckAfterReset(ctx context.Context, rules TopicRules, topics []NewTopic) (index int, err error)
 	WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error
 	ClockAhead() time.Duration

@@ -83,6 +83,11 @@ func (b *core) EnsureNewTopic(ctx context.Context, t NewTopic) error {
 	if _, ok := b.image().Topic(t.Name); ok {
 		return nil
 	}
+	return ignoreExists(b.createNewTopic(ctx, t))
+}
+
+// createNewTopic creates t, and waits until it is served. It returns TOPIC_ALREADY_EXISTS if another has this name.
+func (b *core) createNewTopic(ctx context.Context, t NewTopic) error {
 	spec := cluster.TopicSpec{
 		Name: t.Name, Partitions: cmp.Or(t.Partitions, -1), ReplicationFactor: cmp.Or(t.Replicas, -1), Configs: t.Configs,
 	}
@@ -97,7 +102,7 @@ func (b *core) EnsureNewTopic(ctx context.Context, t NewTopic) error {
 		return err
 	})
 	if err != nil {
-		return ignoreExists(err)
+		return err
 	}
 	return b.awaitCreated(ctx, made)
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -39,6 +41,39 @@ func (b *core) Reset(ctx context.Context) error {
 	}
 	b.logger.Info("reset: all topics, groups and transactions are deleted")
 	return b.awaitPeersAt(ctx, offset)
+}
+
+// resetAttempts limits how often ResetWithTopics begins again.
+const resetAttempts = 5
+
+// ResetWithTopics implements [Broker.ResetWithTopics]. It begins again if a request that was in flight has created one of the
+// topics, which then has the wrong partitions.
+func (b *core) ResetWithTopics(ctx context.Context, topics []NewTopic) (err error) {
+	for range resetAttempts {
+		if err := b.Reset(ctx); err != nil {
+			return err
+		}
+		err = b.createAll(ctx, topics)
+		if !errors.Is(err, kerr.TopicAlreadyExists) {
+			break
+		}
+	}
+	return err
+}
+
+// createAll creates topics after a reset. Of several with the same name, the first counts.
+func (b *core) createAll(ctx context.Context, topics []NewTopic) error {
+	created := map[string]bool{}
+	for _, t := range topics {
+		if created[t.Name] {
+			continue
+		}
+		if err := b.createNewTopic(ctx, t); err != nil {
+			return fmt.Errorf("the old data is deleted, but topic %s was not created again: %w", t.Name, err)
+		}
+		created[t.Name] = true
+	}
+	return nil
 }
 
 // beginReset makes this broker discard the requests that clients have left behind when they disconnected, and the late

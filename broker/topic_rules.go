@@ -26,6 +26,9 @@ func (r TopicRules) MaxRequest() int {
 	return int(min(int64(r.settings.RequestMaxBytes), memory.Current().MaxRequest(r.settings.QueuedMaxBytes)))
 }
 
+// DefaultPartitions returns the setting num.partitions.
+func (r TopicRules) DefaultPartitions() int32 { return r.settings.NumPartitions }
+
 // CheckGroup returns an error if a group could not have this name or these configs.
 func (r TopicRules) CheckGroup(name string, configs map[string]string) error {
 	if len(name) > math.MaxInt16 {

@@ -37,6 +37,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/memnet"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // closeTime bounds how long a broker may take to close.
@@ -48,7 +49,8 @@ type Options struct {
 	// topic and no delay before a group's first generation. The environment variable ONCELOG_STRICT=1 sets oncelog.strict,
 	// unless it is set here. The broker then shows Kafka's races in every run, and has Kafka's delay.
 	Properties map[string]string
-	// Topics are created at the start, as by broker.Broker.EnsureNewTopic, which retries. A reset deletes them.
+	// Topics are created at the start, as by broker.Broker.EnsureNewTopic, which retries, and again by each reset.
+	// The line of such a topic in a fixture can override its partitions and configs.
 	Topics []broker.NewTopic
 	// TCP makes the brokers listen on free ports of 127.0.0.1, so that any client and any process can connect without
 	// Dial. There is no Network then, and the test cannot run in a testing/synctest bubble.
@@ -83,6 +85,7 @@ type Server struct {
 
 	host       string // Options.Host
 	properties map[string]string
+	base       fixture.Base // Options.Topics, for resets
 	faults     *faults
 	closed     atomic.Bool
 	stale      atomic.Bool       // a rule has killed it, and starts another Server in its place
@@ -147,6 +150,7 @@ func Open(ctx context.Context, options Options) (*Server, error) {
 // the caller opens its Broker.
 func newServer(options Options, faults *faults) (*Server, broker.Config, error) {
 	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), host: options.Host, properties: maps.Clone(properties), faults: faults}
+	s.base = fixture.Base{Topics: options.Topics, Properties: s.properties}
 	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
 	config := broker.Config{
 		Properties: s.properties, Features: options.Features, FS: s.FS, Logger: options.Logger, Events: options.Events,
@@ -244,8 +248,8 @@ func (s *Server) Clear(ctx context.Context) error {
 }
 
 // Reset returns the broker, or the cluster that it belongs to, to the state of a new one while clients stay connected,
-// as broker.Broker.Reset does. It first clears all faults: the rules of Fault, the cuts and delays of the Network, and
-// the rules of an FS that is a vfs.Err.
+// as broker.Broker.Reset does, and creates Options.Topics again. It first clears all faults: the rules of Fault, the cuts
+// and delays of the Network, and the rules of an FS that is a vfs.Err.
 func (s *Server) Reset(ctx context.Context) error {
 	if !s.ResetAllowed() {
 		return broker.ErrResetDisabled
@@ -260,5 +264,5 @@ func (s *Server) Reset(ctx context.Context) error {
 	if err := s.faults.rules.End(ctx); err != nil {
 		return err
 	}
-	return s.current().Reset(ctx)
+	return s.base.Reset(ctx, s.current())
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/await"
-	"github.com/oncelog/oncelog/testkit/fixture"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 
@@ -82,7 +81,7 @@ func (s *Server) Clock(ctx context.Context, by time.Duration) error {
 // ResetTo resets the broker, removes the rules of Fault, and then loads a fixture: a file with topics, records and group
 // offsets, such as oncelog save writes. If the file is invalid, nothing is changed.
 func (s *Server) ResetTo(ctx context.Context, file string) error {
-	f, err := fixture.ReadFiles(file)
+	f, err := s.base.ReadFiles(file)
 	if err != nil {
 		return err
 	}

@@ -82,7 +82,7 @@ func (r *records) wait(ctx context.Context, settles bool) error {
 	return read()
 }
 
-const noTopicAdvice = "If it must stay empty, create it with --topic (in Go, with Options.Topics), or with a fixture after a reset. " +
+const noTopicAdvice = "If it must stay empty, create it with --topic (in Go, with Options.Topics). " +
 	"If the test polls, read with a count instead, which waits for the topic"
 
 // A noTopicError is the error of a read that does not wait for its topic.

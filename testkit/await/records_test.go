@@ -39,7 +39,7 @@ func TestAReadWithACountReturnsAllRecords(t *testing.T) {
 func TestAReadOfAMissingTopic(t *testing.T) {
 	t.Parallel()
 	onNotedStage(t, brokertest.Options{}, func(s stage, notes *notebook) {
-		notes.expectFailure(0, s.read("order", 0, ""), "topic order does not exist; did you mean orders? If", "--topic", "fixture", "a count")
+		notes.expectFailure(0, s.read("order", 0, ""), "topic order does not exist; did you mean orders? If", "--topic", "a count")
 		notes.expectFailure(0, s.read("mails", 0, ""), "topic mails does not exist. If")
 		if response := s.get(s.Context(), "/api/wait/records?topic=order"); response.Code != http.StatusNotFound {
 			s.Errorf("status %d, want 404", response.Code)

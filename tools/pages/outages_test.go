@@ -48,7 +48,8 @@ func TestADeletedTopicStaysAwayWhileNoBrokerRuns(t *testing.T) {
 	t.Parallel()
 	for _, end := range [][]string{{"topic", "delete", topic}, {"reset"}} {
 		t.Run(end[0], func(t *testing.T) {
-			b := dev(t, "--faults", "--topic", topic+":1")
+			b := dev(t, "--faults")
+			printed(t, b, "topic", "create", topic) // a reset would create the topic of --topic again
 			tb := open(t, browse(t), b.Console+"#view=logs", looks[2])
 			tb.until(t, patience, "the topic", `document.querySelector('[data-partition="orders-0"]')`)
 			eval[any](t, tb, `window.realFetch = fetch, window.fetch = () => new Promise(() => {}), 0`) // it asks for no further reading

@@ -179,12 +179,6 @@ func TestDevRegistersSchemasAfterAFixture(t *testing.T) {
 	if got, _ := w.run("", "consume users --exit-at-end --format %v"); got != "ann" {
 		t.Errorf("users has %q", got)
 	}
-
-	w.ask(http.MethodPost, w.p.HTTP+"/api/reset", "", nil)
-	var subjects []string
-	if w.ask(http.MethodGet, w.p.SchemaRegistry+"/subjects", "", &subjects); len(subjects) > 0 {
-		t.Errorf("a reset has left the subjects %q", subjects)
-	}
 }
 
 func TestEachKindOfDevHasItsSchemasAtTheBanner(t *testing.T) {

@@ -149,7 +149,8 @@ func withBrokers(t *testing.T, brokers string, args ...string) string {
 
 func TestAVariableNamesTheBrokers(t *testing.T) {
 	t.Parallel()
-	c := newChanger(t, "--faults", "--topic", "orders:1")
+	c := newChanger(t, "--faults")
+	c.run("", "topic", "create", "orders")
 	for _, step := range [][2]string{{"topic list", "orders"}, {"__complete consume o", "orders"}, {"fault list", ""}, {"reset", "Deleted"}} {
 		if got := withBrokers(t, c.Bootstrap+", "+c.Bootstrap, strings.Fields(step[0])...); !strings.Contains(got, step[1]) {
 			t.Fatalf("%s: %s", step[0], got)

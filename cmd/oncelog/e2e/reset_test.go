@@ -64,7 +64,7 @@ func TestResetBetweenTests(t *testing.T) {
 	}
 }
 
-// oncelog reset removes all fault rules, restarts a broker that one of them killed, and leaves no partitions.
+// oncelog reset removes all fault rules, restarts a broker that one of them killed, and leaves only the partition of --topic.
 func TestResetEndsFaults(t *testing.T) {
 	t.Parallel()
 	f := newFaulty(t, "--brokers", "3")
@@ -80,15 +80,18 @@ func TestResetEndsFaults(t *testing.T) {
 	}
 	var status admin.ClusterStatus
 	runJSON(t, f.p, &status, "cluster", "status")
-	if len(status.Brokers) != 3 || status.Partitions != 0 {
-		t.Errorf("%+v, want three brokers without partitions", status)
+	if len(status.Brokers) != 3 || status.Partitions != 1 {
+		t.Errorf("%+v, want three brokers and one partition", status)
 	}
 }
 
 // oncelog reset also deletes the topics of a cluster whose brokers run as separate processes (--processes).
 func TestResetOfProcesses(t *testing.T) {
 	t.Parallel()
-	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:3")
+	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0")
+	if code, _, errOut := execute(t, "", "topic", "create", "orders", "-b", p.Bootstrap); code != cli.ExitOK {
+		t.Fatalf("topic create: exit %d, %s", code, errOut)
+	}
 	if code, _, errOut := execute(t, "", "reset", "-b", strings.TrimPrefix(p.Console, "http://")); code != cli.ExitOK {
 		t.Fatalf("reset: exit %d, %s", code, errOut)
 	}

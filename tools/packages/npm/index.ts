@@ -93,7 +93,7 @@ export interface Broker {
   clear(): Promise<void>
   /**
    * Deletes all topics, groups, transactions and faults. Then it loads the fixture, if one is given: a file with topics, records and
-   * group offsets, as `oncelog save` writes it.
+   * group offsets, as `oncelog save` writes it. The topics of `--topic` and the schemas of `--schema` return.
    */
   reset(from?: { fixture?: string | URL }): Promise<void>
   /** Stops the broker, and fails if one of its faults has not happened. The broker also stops when this process exits. */

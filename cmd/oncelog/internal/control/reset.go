@@ -31,7 +31,8 @@ func ResetCommand(a *cli.App) *cobra.Command {
 		Short: "Delete everything in a development broker, between two tests",
 		Long: `Delete all topics, groups, transactions and faults of a broker or cluster that oncelog dev
 runs. Clients stay connected. What was changed while the broker ran is as it was at its
-start: dynamic settings, quotas and transaction.version. Producer ids are not given out
+start: dynamic settings, quotas and transaction.version. The topics of --topic and the
+schemas of --schema are created again. Producer ids are not given out
 again. If your application keeps running between the tests, use oncelog clear instead.
 
 With --fixture, the broker then starts from a file, with topics, records and offsets of groups;

@@ -10,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // Brokers controls the brokers of one cluster, wherever they run. Here implements it for brokers in this process, and
@@ -25,8 +26,8 @@ type Brokers interface {
 	Process(node int32) (state string, pid int)
 	// Replica returns a broker's replica of a partition, or nil if it has none or cannot be inspected.
 	Replica(node int32, topic string, partition int32) console.Copy
-	// Reset deletes all topics, groups and transactions, through a running broker.
-	Reset(ctx context.Context) error
+	// Reset deletes all topics, groups and transactions, through a running broker, and restores base.
+	Reset(ctx context.Context, base fixture.Base) error
 	// ResetTo resets like Reset, and then loads a fixture while clients are held back.
 	ResetTo(ctx context.Context, s Start) error
 	// Clear deletes the records of all topics through a running broker, and returns the notes of broker.Broker.Clear.
@@ -76,9 +77,9 @@ func (h Here) Replica(node int32, topic string, partition int32) console.Copy {
 	return nil
 }
 
-func (h Here) Reset(ctx context.Context) error {
+func (h Here) Reset(ctx context.Context, base fixture.Base) error {
 	for _, b := range h.Brokers() {
-		return b.Reset(ctx)
+		return base.Reset(ctx, b)
 	}
 	return ErrNoneRuns
 }

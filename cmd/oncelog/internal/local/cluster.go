@@ -29,6 +29,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/fixture"
 	"github.com/oncelog/oncelog/testkit/search"
 )
 
@@ -45,6 +46,8 @@ type Cluster struct {
 	Resets  bool        // oncelog.reset.enable of the brokers
 	// Fixtures maps names to the fixture files that a reset can load.
 	Fixtures map[string]string
+	// Base is what the brokers have after each reset.
+	Base fixture.Base
 	// Loads reports whether StartFrom will load a fixture at the start.
 	Loads bool
 
@@ -110,13 +113,13 @@ func (c *Cluster) Bootstrap() (all []string) {
 // ErrNoneRuns reports that no broker is running to handle an operation.
 var ErrNoneRuns = errors.New("no broker is running: start one, then try again")
 
-// Reset ends the faults that fault injection rules have started, and deletes all topics, groups and transactions.
+// Reset ends the faults that fault injection rules have started, deletes all topics, groups and transactions, and restores c.Base.
 // Faults caused by the oncelog cluster command remain.
 func (c *Cluster) Reset(ctx context.Context) error {
 	if err := c.rules.End(ctx); err != nil {
 		return err
 	}
-	return c.Brokers.Reset(ctx)
+	return c.Brokers.Reset(ctx, c.Base)
 }
 
 // Localhost returns address with a loopback or unspecified IP replaced by "localhost". Other addresses are returned unchanged.

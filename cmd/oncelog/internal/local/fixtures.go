@@ -234,7 +234,7 @@ func (c *Cluster) readStart(from io.Reader, keepTimes bool) (*Start, error) {
 	if !here {
 		from = io.TeeReader(from, &text)
 	}
-	f, err := fixture.Read(from)
+	f, err := c.Base.Read(from)
 	if err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@ import (
 	"github.com/oncelog/oncelog/internal/notes"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // Brokers manages the brokers of one cluster, each in its own process, and the proxies through which they reach each
@@ -261,19 +262,20 @@ func (p *Brokers) State(node int32) string {
 func (p *Brokers) Outages() *rig.Outages { return &p.outages }
 
 // Reset deletes all topics, groups and transactions, with a request to the HTTP API of a running broker.
-func (p *Brokers) Reset(ctx context.Context) error { return p.reset(ctx, "", nil) }
+// That broker has the base from its own flags.
+func (p *Brokers) Reset(ctx context.Context, _ fixture.Base) error { return p.reset(ctx, "", nil) }
 
 // ResetTo deletes all data of the cluster and loads the fixture s, with a request to the HTTP API of a running broker.
 func (p *Brokers) ResetTo(ctx context.Context, s local.Start) error {
 	return p.reset(ctx, "?keep_times="+strconv.FormatBool(s.KeepTimes), s.Text)
 }
 
-func (p *Brokers) reset(ctx context.Context, query string, fixture []byte) error {
+func (p *Brokers) reset(ctx context.Context, query string, body []byte) error {
 	for _, one := range p.list() {
 		if state, _ := one.state(); state != local.Running {
 			continue
 		}
-		response, err := sendRequest(ctx, http.MethodPost, one.URL()+"/api/reset"+query, p.Token, fixture)
+		response, err := sendRequest(ctx, http.MethodPost, one.URL()+"/api/reset"+query, p.Token, body)
 		if _, ok := errors.AsType[*url.Error](err); ok {
 			return fmt.Errorf("broker %d did not respond, so the reset may be incomplete; run it again: %w", one.ID, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
+	"github.com/oncelog/oncelog/testkit/fixture"
 )
 
 // If a broker closes its HTTP connection without a response, as when it is killed, Reset returns an error that says to
@@ -20,7 +21,7 @@ func TestAResetWithoutAnAnswerMustBeRunAgain(t *testing.T) {
 	close(now.serving)
 	brokers := &Brokers{all: []*process{{Node: &local.Node{ID: 1, HTTP: page.Listener.Addr().String()}, now: now}}}
 	const want = "the reset may be incomplete; run it again"
-	if err := brokers.Reset(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+	if err := brokers.Reset(t.Context(), fixture.Base{}); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("%v, want %q", err, want)
 	}
 }

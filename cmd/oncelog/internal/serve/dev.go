@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
@@ -27,8 +26,7 @@ import (
 // devFlags are the flags of the dev command.
 type devFlags struct {
 	brokerFlags
-	topics   []string
-	schemas  []string
+	base     baseFlags
 	fixtures []string
 	brokers  int
 	racks    []string
@@ -49,9 +47,8 @@ type devFlags struct {
 
 // initialData is what the brokers of dev contain when it prints its banner.
 type initialData struct {
-	fixture *fixture.Prepared // nil without --fixture
-	topics  []broker.NewTopic
-	schemas []subjectSchema
+	fixture *fixture.Prepared // includes the base; nil without --fixture
+	base    fixture.Base
 }
 
 // RebalanceDelaySetting is the setting for how long a new group waits for more members.
@@ -78,9 +75,11 @@ Most other defaults are Kafka's. The manual lists them all: ` + manual.URL + `re
 
 Data that will be deleted is never synced to the disk, unless you set oncelog.fsync.
 
---topic creates topics at the start. --fixture loads a file with topics, records and offsets of
-groups, unless the broker has topics already, as it has with --log-dirs at the next start.
-oncelog save writes such files.
+--fixture loads a file with topics, records and offsets of groups, unless the broker has topics
+already, as it has with --log-dirs at the next start. oncelog save writes such files.
+
+--topic creates a topic, and --schema registers a schema, at the start and after each reset.
+Both also apply to the records of a fixture, unless it has its own partitions or schemas.
 
 --brokers 3 starts a cluster of three brokers in one process. Each has its own port and
 directory, and topics have three replicas (default.replication.factor=3). With --processes,
@@ -93,7 +92,7 @@ replica in their rack (broker.rack, replica.selector.class).
 http://localhost:8081. With --port 0, it takes a free port if that one is taken.
 
 --schema orders-value=order.avsc turns the registry on, and registers the schema in that file
-under the subject orders-value, after a fixture is loaded. The file ends in .avsc, .json or
+under the subject orders-value, after those of a fixture. The file ends in .avsc, .json or
 .proto, as for oncelog produce --schema. A subject that already has the schema gets no new version.
 An Avro file can use the types of earlier --schema flags.
 
@@ -135,8 +134,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	}
 	f.on(cmd)
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
-	flags.StringArrayVar(&f.schemas, "schema", nil, "run a schema registry, and register a schema, SUBJECT=FILE (repeat)")
+	f.base.on(flags)
 	flags.StringArrayVar(&f.fixtures, "fixture", nil, "start from the topics, records and offsets in this file (repeat)")
 	flags.IntVar(&f.brokers, "brokers", 1, "run a cluster of 3 or 5 brokers in this process")
 	flags.StringSliceVar(&f.racks, "racks", nil, "the rack of each broker, such as a,b,c; consumers with client.rack read from their rack")
@@ -162,11 +160,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 // dev validates the flags and runs the development broker or cluster until ctx is done. portGiven reports whether
 // --port was set explicitly.
 func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
-	topics, err := cli.ParseTopics(f.topics)
-	if err != nil {
-		return err
-	}
-	schemas, err := readSchemas(f.schemas)
+	base, err := f.base.read()
 	if err != nil {
 		return err
 	}
@@ -213,7 +207,8 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 	if err := f.security.secure(properties, dir); err != nil {
 		return err
 	}
-	data, err := prepareFixtures("--fixture", f.fixtures, properties)
+	base.Properties = properties
+	data, err := prepareFixtures("--fixture", f.fixtures, base)
 	if err != nil {
 		return err
 	}
@@ -228,7 +223,7 @@ func dev(ctx context.Context, a *cli.App, f *devFlags, portGiven bool) error {
 			fmt.Fprintln(a.Err, "oncelog: warning: a port that dev had chosen is in use; starting again on other ports")
 		}
 		again = true
-		return run(ctx, a, f, maps.Clone(properties), initialData{data, topics, schemas}, dir)
+		return run(ctx, a, f, maps.Clone(properties), initialData{data, base}, dir)
 	}))
 }
 
@@ -238,7 +233,7 @@ func runInProcess(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 	if f.faults {
 		f.disk.boot = newBootID() // for brokers that a fault kills
 	}
-	c := &local.Cluster{Dir: dir, Fixtures: local.FixtureNames(f.fixtures), Loads: initial.fixture != nil}
+	c := &local.Cluster{Dir: dir, Fixtures: local.FixtureNames(f.fixtures), Base: initial.base, Loads: initial.fixture != nil}
 	if c.Nodes, err = f.nodes(properties, dir); err != nil {
 		return err
 	}
@@ -246,15 +241,15 @@ func runInProcess(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 		if err := s.load(ctx, initial.fixture); err != nil {
 			return err
 		}
-		return s.ready(ctx, r, initial, &f.security)
+		return s.ready(ctx, r, &f.security)
 	})
 }
 
 // ready creates the initial topics and the users of security, waits until all brokers know them, registers the initial
 // schemas, writes the client configuration files, and prints the startup banner.
-func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, initial initialData, security *devSecurity) error {
+func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, security *devSecurity) error {
 	first := r.Brokers()[0]
-	for _, t := range initial.topics {
+	for _, t := range s.cluster.Base.Topics {
 		if err := first.EnsureNewTopic(ctx, t); err != nil {
 			return fmt.Errorf("create topic %s: %w", t.Name, err)
 		}
@@ -265,7 +260,7 @@ func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, initial initialDat
 	if err := s.awaitLeaders(ctx, r.WaitReady); err != nil {
 		return err
 	}
-	if err := s.registerSchemas(ctx, initial.schemas); err != nil {
+	if err := s.registerSchemas(ctx); err != nil {
 		return err
 	}
 	kind := "development broker"
@@ -305,7 +300,7 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(f.schemas) > 0 {
+	if len(f.base.schemas) > 0 {
 		f.registry = cmp.Or(f.registry, "on")
 	}
 	if err := f.security.check(properties); err != nil {

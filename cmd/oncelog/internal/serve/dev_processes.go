@@ -79,14 +79,15 @@ func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 	s.cluster = &local.Cluster{
 		ID: properties["cluster.id"], Dir: dir, Brokers: brokers, Nodes: nodes, Access: brokers.Access,
 		Events: event.NewRing(int(memory.Current().Events)), Resets: strings.EqualFold(properties[cli.ResetSetting], "true"),
-		Fixtures: local.FixtureNames(f.fixtures),
+		Fixtures: local.FixtureNames(f.fixtures), Base: initial.base,
 	}
 	brokers.Events = s.cluster.Events
 	sharers, _ := f.sharers()
 	brokers.Args = append(brokers.Args, fmt.Sprintf("--%s=%d", sharersFlag, sharers))
 	// The brokers' events reach this process only once the page is used, so each broker looks for troubles itself.
 	brokers.Args = append(brokers.Args, "--"+troublesFlag)
-	defer troubles.follow(s.cluster.Events)() // for those of the proxy
+	brokers.Args = append(brokers.Args, f.base.arguments()...) // for resets
+	defer troubles.follow(s.cluster.Events)()                  // for those of the proxy
 	defer func() { err = errors.Join(err, s.close(), brokers.Close()) }()
 	if err := s.listenForProcesses(f, brokers, properties); err != nil {
 		return err
@@ -94,10 +95,13 @@ func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 	if err := brokers.StartAll(ctx, nodes); err != nil {
 		return err
 	}
+	if f.registry != "" {
+		s.openRegistry(f.security.Own())
+	}
 	if err := s.load(ctx, initial.fixture); err != nil {
 		return err
 	}
-	if err := prepare(ctx, brokers, initial.topics, f.security.Users); err != nil {
+	if err := prepare(ctx, brokers, initial.base.Topics, f.security.Users); err != nil {
 		return err
 	}
 	if err := s.awaitLeaders(ctx, brokers.WaitReady); err != nil {
@@ -106,7 +110,7 @@ func runProcesses(ctx context.Context, a *cli.App, f *devFlags, properties map[s
 	if err := s.openProcesses(f, brokers); err != nil {
 		return err
 	}
-	if err := s.registerSchemas(ctx, initial.schemas); err != nil {
+	if err := s.registerSchemas(ctx); err != nil {
 		return err
 	}
 	cluster := shell.Quote("--dir", dir)
@@ -140,9 +144,6 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 	secure, err := f.security.ServerTLS()
 	if err != nil {
 		return err
-	}
-	if f.registry != "" {
-		s.openRegistry(f.security.Own())
 	}
 	if f.faults {
 		if err := s.cluster.OpenProxy(secure, s.logger); err != nil {

@@ -41,11 +41,42 @@ func readSchemas(values []string) ([]subjectSchema, error) {
 	return schemas, nil
 }
 
-// registerSchemas registers the schemas in the given order. The registry must be open unless there are none.
-func (s *localBrokers) registerSchemas(ctx context.Context, schemas []subjectSchema) error {
-	for _, one := range schemas {
+// baseSchemas implements fixture.Schemas for the files of --schema.
+type baseSchemas struct {
+	files    []subjectSchema
+	registry *serde.Client // calls the cluster's registry with the brokers' own login; nil until that is open
+}
+
+// Try implements fixture.Schemas.
+func (s *baseSchemas) Try(ctx context.Context, registry http.Handler) error {
+	return s.registerWith(ctx, serde.Within(registry, "", ""))
+}
+
+// Register implements fixture.Schemas.
+func (s *baseSchemas) Register(ctx context.Context) error { return s.registerWith(ctx, s.registry) }
+
+// Latest implements fixture.Schemas.
+func (s *baseSchemas) Latest(ctx context.Context, subject string) (id int, err error) {
+	err = transient.RetryIf(ctx, isRegistryUnavailable, func() error {
+		id, err = s.registry.Latest(ctx, subject)
+		return err
+	})
+	return id, err
+}
+
+// registerSchemas registers the schemas of --schema, if there are any. The registry must then be open.
+func (s *localBrokers) registerSchemas(ctx context.Context) error {
+	if s.cluster.Base.Schemas == nil {
+		return nil
+	}
+	return s.cluster.Base.Schemas.Register(ctx)
+}
+
+// registerWith registers the schemas in the order of their flags.
+func (s *baseSchemas) registerWith(ctx context.Context, registry *serde.Client) error {
+	for _, one := range s.files {
 		err := transient.RetryIf(ctx, isRegistryUnavailable, func() error {
-			_, err := one.file.Register(ctx, s.schemas, one.subject) // a repeated schema gets no new version
+			_, err := one.file.Register(ctx, registry, one.subject) // a repeated schema gets no new version
 			return err
 		})
 		if err != nil {

@@ -25,7 +25,7 @@
 //	banner.go              prints their addresses
 //	troubles.go            logs clients of dev that time out or cannot recover
 //	disk.go                decides whether their data is synced
-//	fixtures.go            loads the data that they start from
+//	fixtures.go            the data that they start from, also after a reset
 //	registry.go            serves their schema registry
 //	console.go             oncelog console
 //	page_access.go         decides whether a page needs a token

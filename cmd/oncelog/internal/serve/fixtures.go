@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/spf13/pflag"
+
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/cli"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/local"
 	"github.com/oncelog/oncelog/testkit/fixture"
@@ -24,18 +26,54 @@ func fixturesIn(dir string) []string {
 	return files
 }
 
+// baseFlags are the flags for what the brokers have at their start and after each reset.
+type baseFlags struct{ topics, schemas []string }
+
+// The names of the baseFlags, which dev --processes passes on to its brokers.
+const (
+	topicFlag  = "topic"
+	schemaFlag = "schema"
+)
+
+func (f *baseFlags) on(flags *pflag.FlagSet) {
+	flags.StringArrayVar(&f.topics, topicFlag, nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
+	flags.StringArrayVar(&f.schemas, schemaFlag, nil, "run a schema registry, and register a schema, SUBJECT=FILE (repeat)")
+}
+
+// arguments returns the flags for a broker's own process.
+func (f *baseFlags) arguments() (all []string) {
+	for _, topic := range f.topics {
+		all = append(all, "--"+topicFlag+"="+topic)
+	}
+	for _, schema := range f.schemas {
+		all = append(all, "--"+schemaFlag+"="+schema)
+	}
+	return all
+}
+
+// read parses the flags, and reads the files of the schemas. The result has no Properties.
+func (f *baseFlags) read() (base fixture.Base, err error) {
+	base.Topics, err = cli.ParseTopics(f.topics)
+	if err != nil || len(f.schemas) == 0 {
+		return base, err
+	}
+	files, err := readSchemas(f.schemas)
+	base.Schemas = &baseSchemas{files: files}
+	return base, err
+}
+
 // prepareFixtures reads and validates the fixture files before the brokers start. It returns nil if there are no files.
 // what names the flag or source in error messages.
-func prepareFixtures(what string, files []string, properties map[string]string) (*fixture.Prepared, error) {
+func prepareFixtures(what string, files []string, base fixture.Base) (*fixture.Prepared, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
 	defer local.CollectOften()()
-	f, err := fixture.ReadFiles(files...)
+	f, err := base.ReadFiles(files...)
 	if err != nil {
 		return nil, cli.Usage("%s: %w", what, err)
 	}
-	data, err := local.Prepare(f, properties, false)
+	data, err := local.Prepare(f, base.Properties, false)
 	if err != nil {
 		return nil, cli.Usage("%s: %w", what, err)
 	}

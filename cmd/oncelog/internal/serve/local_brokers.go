@@ -22,7 +22,6 @@ import (
 	"github.com/oncelog/oncelog/internal/freeport"
 	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/internal/pagelookup"
-	"github.com/oncelog/oncelog/internal/schema/serde"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -50,9 +49,8 @@ type localBrokers struct {
 
 	pages pagelookup.List // the pages that the brokers report to commands
 
-	registry string        // URL of the schema registry; empty if there is none
-	schemas  *serde.Client // calls that registry with the brokers' own login
-	warnings []string      // for the JSON banner, from which the test packages show them
+	registry string   // URL of the schema registry; empty if there is none
+	warnings []string // for the JSON banner, from which the test packages show them
 }
 
 // A server serves HTTP on one port.

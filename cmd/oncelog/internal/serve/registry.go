@@ -18,10 +18,12 @@ import (
 // registrySetting is the equivalent of --schema-registry for a configuration file and the container image.
 const registrySetting = "oncelog.schema.registry"
 
-// openRegistry creates the cluster's schema registry, and a client that calls it with own, the brokers' login.
+// openRegistry creates the cluster's schema registry, and lets the schemas of --schema use it with own, the brokers' login.
 func (s *localBrokers) openRegistry(own auth.Client) {
 	s.cluster.OpenRegistry(own, s.logger)
-	s.schemas = serde.Within(s.cluster.Registry(), own.User, own.Password)
+	if schemas, ok := s.cluster.Base.Schemas.(*baseSchemas); ok {
+		schemas.registry = serde.Within(s.cluster.Registry(), own.User, own.Password)
+	}
 }
 
 // serveRegistry starts the schema registry's HTTP server at the address in f, with TLS if secure is not nil. An empty

@@ -150,6 +150,8 @@ type serveFlags struct {
 	tethered bool // exit when standard input ends
 	scram    []string
 	sharers  int // processes that share the memory limit
+
+	base baseFlags // from dev --processes, which loads them itself at the start
 }
 
 // Command returns the command "oncelog serve".
@@ -184,7 +186,8 @@ The first start needs all of them. Later, a broker serves once a majority is the
 	})
 	cmd.Flags().BoolVar(&f.troubles, troublesFlag, false, "log the troubles of clients, as dev does")
 	cmd.Flags().IntVar(&f.sharers, sharersFlag, 1, "the number of processes that share the container's memory limit")
-	for _, name := range []string{untilEOF, clusterPageFlag, troublesFlag, sharersFlag} {
+	f.base.on(cmd.Flags())
+	for _, name := range []string{untilEOF, clusterPageFlag, troublesFlag, sharersFlag, topicFlag, schemaFlag} {
 		if err := cmd.Flags().MarkHidden(name); err != nil {
 			panic(err) // the flags exist
 		}
@@ -198,6 +201,9 @@ The first start needs all of them. Later, a broker serves once a majority is the
 
 // serve runs the broker that the flags, the environment and the file describe.
 func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
+	if len(f.base.arguments()) > 0 && !f.tethered {
+		return cli.Usage("--topic and --schema are flags of oncelog dev; with serve, run oncelog topic create")
+	}
 	f.asImage = f.inImage
 	obeyMemoryLimit(f.sharers, 1)
 	properties, err := f.properties()
@@ -244,12 +250,18 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	if f.inImage && !several {
 		files = fixturesIn(os.Getenv("ONCELOG_FIXTURES"))
 	}
-	data, err := prepareFixtures("fixture", files, properties)
+	base, err := f.base.read()
+	if err != nil {
+		return err
+	}
+	base.Properties = properties
+	data, err := prepareFixtures("fixture", files, base)
 	if err != nil {
 		return err
 	}
 	c := &local.Cluster{
-		Dir: dirs, Fixtures: local.FixtureNames(files), Loads: data != nil, Nodes: []*local.Node{{Properties: properties, HTTP: f.httpAddr}},
+		Dir: dirs, Fixtures: local.FixtureNames(files), Base: base, Loads: data != nil,
+		Nodes: []*local.Node{{Properties: properties, HTTP: f.httpAddr}},
 	}
 	err = runBrokers(ctx, a, &f.brokerFlags, c, false, func(s *localBrokers, r *rig.Rig) error {
 		one := r.Brokers()[0]

@@ -74,8 +74,8 @@ func TestAStartRetriesASchemaOnlyIfTheRegistryIsUnavailable(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &failingOnce{brokertest.Start(t, brokertest.Options{}).Broker, cause}
 			r := registry.New(func() registry.Broker { return b }, slog.New(slog.DiscardHandler))
-			s := &localBrokers{schemas: serde.Within(r, "", "")}
-			if err := s.registerSchemas(t.Context(), schemas); (err == nil) != succeeds {
+			s := &baseSchemas{files: schemas, registry: serde.Within(r, "", "")}
+			if err := s.Register(t.Context()); (err == nil) != succeeds {
 				t.Errorf("after %v: %v", cause, err)
 			}
 		})

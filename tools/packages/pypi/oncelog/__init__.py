@@ -165,6 +165,7 @@ class Broker:
     def reset(self, *, fixture: str | PathLike[str] | None = None) -> None:
         """Delete all topics, groups, transactions and faults. Then load the fixture, if one is given.
 
+        The topics of ``--topic`` and the schemas of ``--schema`` return.
         A fixture is a file with topics, records and group offsets, as ``oncelog save`` writes it.
         """
         _problems.before_reset(self.console)

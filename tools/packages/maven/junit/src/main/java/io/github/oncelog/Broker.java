@@ -287,7 +287,7 @@ public final class Broker {
         api().post("/api/clear", HttpRequest.BodyPublishers.noBody());
     }
 
-    /** Deletes all topics, groups, transactions and faults, so that the next test starts with an empty broker. */
+    /** Deletes all topics, groups, transactions and faults. The topics of {@code --topic} and the schemas of {@code --schema} return. */
     public void reset() throws IOException, InterruptedException {
         api().post("/api/reset", HttpRequest.BodyPublishers.noBody());
     }
