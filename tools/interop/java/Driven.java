@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
@@ -31,6 +32,7 @@ public class Driven {
   private final DrivenAdmin admin = new DrivenAdmin();
   final Map<String, String> settings = new HashMap<>();
   private KafkaProducer<byte[], byte[]> producer;
+  private AtomicInteger pendingWrites;
   private KafkaConsumer<byte[], byte[]> consumer;
 
   public static void main(String[] args) throws Exception {
@@ -63,6 +65,8 @@ public class Driven {
       case "producer" -> openProducer(words[1], words[2]);
       case "send" -> send(Long.parseLong(words[1]), List.of(words).subList(2, words.length));
       case "send-records" -> sendRecords(args);
+      case "write" -> write(words[1]);
+      case "pending" -> System.out.println("result " + pendingWrites.get());
       case "close-producer" -> producer.close();
       case "consumer" -> {
         openConsumer(consumerConfig(words[1], words[3]), words[2], words[4]);
@@ -132,14 +136,21 @@ public class Driven {
     return field.equals("-") ? null : HexFormat.of().parseHex(field);
   }
 
-  static Map<String, Object> consumerConfig(String bootstrap, String group) {
+  Map<String, Object> consumerConfig(String bootstrap, String group) {
     var config = new HashMap<>(Cells.login());
     config.put("bootstrap.servers", bootstrap);
     config.put("group.id", group);
-    config.put("fetch.max.wait.ms", 100);
+    tune(config, "fetch.max.wait.ms", 100);
     config.put("key.deserializer", ByteArrayDeserializer.class);
     config.put("value.deserializer", ByteArrayDeserializer.class);
     return config;
+  }
+
+  /** Sets a property, unless the library keeps its defaults. */
+  private void tune(Map<String, Object> config, String name, Object value) {
+    if (!settings.containsKey("defaults")) {
+      config.put(name, value);
+    }
   }
 
   private void addOptions(Map<String, Object> config) {
@@ -154,8 +165,8 @@ public class Driven {
     config.put("compression.type", settings.getOrDefault("compression", "none"));
     config.put("acks", settings.getOrDefault("acks", "all"));
     if (!settings.containsKey("safest")) {
-      config.put("request.timeout.ms", 8000);
-      config.put("delivery.timeout.ms", 10000);
+      tune(config, "request.timeout.ms", 8000);
+      tune(config, "delivery.timeout.ms", 10000);
     }
     if (settings.containsKey("deliveryMillis")) {
       int millis = Integer.parseInt(settings.get("deliveryMillis"));
@@ -168,9 +179,10 @@ public class Driven {
     String id = settings.get("transactionalId");
     if (id != null) {
       config.put("transactional.id", id);
-      config.put("transaction.timeout.ms", settings.get("transactionMillis"));
+      tune(config, "transaction.timeout.ms", settings.get("transactionMillis"));
     }
     addOptions(config);
+    pendingWrites = new AtomicInteger();
     producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
     if (id != null) {
       producer.initTransactions();
@@ -179,17 +191,30 @@ public class Driven {
 
   private record Result(String value, Exception error) {}
 
+  private ProducerRecord<byte[], byte[]> recordOf(String value) {
+    int partition = value.charAt(value.length() - 1) % Integer.parseInt(settings.get("partitions"));
+    return new ProducerRecord<>(settings.get("topic"), partition, "k".getBytes(), value.getBytes());
+  }
+
+  private void write(String value) {
+    var pending = pendingWrites;
+    producer.send(
+        recordOf(value),
+        (at, error) -> {
+          if (error != null) {
+            System.err.println(error);
+          }
+          pending.decrementAndGet();
+        });
+    pending.incrementAndGet(); // a send that throws has no callback
+  }
+
   private void send(long pause, List<String> values) throws InterruptedException {
-    int partitions = Integer.parseInt(settings.get("partitions"));
-    String topic = settings.get("topic");
     var results = new LinkedBlockingQueue<Result>();
     int pending = 0;
     try {
       for (String value : values) {
-        int partition = value.charAt(value.length() - 1) % partitions;
-        producer.send(
-            new ProducerRecord<>(topic, partition, "k".getBytes(), value.getBytes()),
-            (at, error) -> results.add(new Result(value, error)));
+        producer.send(recordOf(value), (at, error) -> results.add(new Result(value, error)));
         pending++;
         Thread.sleep(pause);
       }
@@ -233,7 +258,7 @@ public class Driven {
   private void openConsumer(Map<String, Object> config, String kind, String reset) {
     config.put("auto.offset.reset", reset);
     config.put("enable.auto.commit", "auto".equals(settings.get("commits")));
-    if (settings.containsKey("safest")) {
+    if (settings.containsKey("safest") || settings.containsKey("committed")) {
       config.put("isolation.level", "read_committed");
     }
     if (settings.containsKey("fetchBytes")) {
@@ -246,8 +271,8 @@ public class Driven {
       case "assign" -> config.remove("group.id");
       case "consumer" -> config.put("group.protocol", "consumer");
       default -> {
-        config.put("heartbeat.interval.ms", 500);
-        config.put("session.timeout.ms", settings.get("sessionMillis"));
+        tune(config, "heartbeat.interval.ms", 500);
+        tune(config, "session.timeout.ms", settings.get("sessionMillis"));
       }
     }
     addOptions(config);

@@ -76,6 +76,13 @@ const commands = {
     await Promise.all(pending)
   },
   'send-records': (...records) => send(records, parseRecord),
+  write(value) {
+    const writer = producer
+    const sending = writer.send([parseValue(value)])
+    writer.pending = (writer.pending ?? 0) + 1
+    sending.catch((error) => console.error(describe(error))).finally(() => writer.pending--)
+  },
+  pending: () => print([producer.pending ?? 0]),
   begin: () => producer.begin(),
   async 'send-offset'(...offsets) {
     const partitions = offsets.map((offset, partition) => ({ partition, offset })).filter(({ offset }) => offset !== '-1')

@@ -9,10 +9,14 @@ function warn({ namespace, log }) {
   console.error(namespace ?? 'kafkajs', JSON.stringify({ ...log, timestamp: undefined, logger: undefined, stack: undefined }))
 }
 
-function kafka(bootstrap) {
+/** Returns the options, unless the library keeps its defaults. */
+const tuned = (settings, options) => (settings.defaults ? {} : options)
+
+function kafka(settings) {
   const { tls: ssl, sasl } = login()
   if (sasl?.token) sasl.oauthBearerProvider = async () => ({ value: sasl.token })
-  return new Kafka({ ssl, sasl, brokers: [bootstrap], connectionTimeout: 10000, logLevel: logLevel.WARN, logCreator: () => warn })
+  const timeout = tuned(settings, { connectionTimeout: 10000 })
+  return new Kafka({ ssl, sasl, brokers: [settings.bootstrap], ...timeout, logLevel: logLevel.WARN, logCreator: () => warn })
 }
 
 function overrides({ options = '' }) {
@@ -23,12 +27,12 @@ class Producer extends api.Producer {
   open(settings) {
     const { acks, retries = Number.MAX_SAFE_INTEGER, ...others } = overrides(settings)
     this.sendOptions = { acks }
-    const producer = kafka(settings.bootstrap).producer({
+    const producer = kafka(settings).producer({
       ...(settings.idempotent && { idempotent: true, maxInFlightRequests: 1 }),
       // The docs require unlimited retries and call them the default of an idempotent producer, but that default is 5.
       retry: settings.safest ? { retries } : undefined,
       transactionalId: settings.transactionalId,
-      transactionTimeout: settings.transactionMillis,
+      ...tuned(settings, { transactionTimeout: settings.transactionMillis }),
       ...others,
     })
     return this.connect(producer, settings)
@@ -39,11 +43,9 @@ class Consumer extends api.Consumer {
   assignment = {}
 
   async open(settings) {
-    const consumer = kafka(settings.bootstrap).consumer({
+    const consumer = kafka(settings).consumer({
       groupId: settings.groupId,
-      heartbeatInterval: 500,
-      sessionTimeout: settings.sessionMillis,
-      maxWaitTimeInMs: 100,
+      ...tuned(settings, { heartbeatInterval: 500, sessionTimeout: settings.sessionMillis, maxWaitTimeInMs: 100 }),
       readUncommitted: settings.uncommitted,
       maxBytesPerPartition: settings.fetchBytes,
     })
@@ -65,7 +67,7 @@ class Consumer extends api.Consumer {
 }
 
 class Admin extends api.Admin {
-  open = (bootstrap) => this.connect(kafka(bootstrap).admin())
+  open = (bootstrap) => this.connect(kafka({ bootstrap }).admin())
 }
 
 drive({ Producer, Consumer, Admin, isReported: (error) => error instanceof KafkaJSError })

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,6 +25,7 @@ type Settings struct {
 	CommitMillis, SessionMillis, InputPartition  int32
 	Safest, OneByOne, OwnOffsets                 bool
 	Contents, DefaultVersion, FailFast           bool
+	Defaults, Committed                          bool
 	Options                                      Options
 }
 
@@ -109,6 +111,7 @@ type session struct {
 	library  Library
 	settings Settings
 	producer Producer
+	pending  *atomic.Int64 // the writes of producer that have no result yet
 	consumer Consumer
 	admin    Admin
 }
@@ -138,12 +141,18 @@ func (s *session) execute(command string, args []string) (err error) {
 	case "abort":
 		return s.producer.(Transactor).Abort()
 	case "producer":
+		s.pending = new(atomic.Int64)
 		s.producer, err = s.library.Producer(args[0], args[1] == "true", s.settings)
 		return err
 	case "send":
 		return s.send(time.Duration(number(args[0]))*time.Millisecond, args[1:], s.settings.parseValue)
 	case "send-records":
 		return s.send(0, args, parseRecord)
+	case "write":
+		s.write(args[0])
+		return nil
+	case "pending":
+		return printResult(s.pending.Load(), nil)
 	case "close-producer":
 		return s.producer.Close()
 	case "consumer":
@@ -194,6 +203,17 @@ func offsets(args []string) map[int32]int64 {
 		}
 	}
 	return all
+}
+
+func (s *session) write(value string) {
+	pending := s.pending
+	pending.Add(1)
+	s.producer.Send(s.settings.parseValue(value), func(err error) {
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+		pending.Add(-1)
+	})
 }
 
 func (s *session) send(pause time.Duration, values []string, parse func(string) Record) error {

@@ -23,12 +23,15 @@ type drivenClient struct {
 }
 
 func producerOptions(s driven.Settings) []kgo.Opt {
-	opts := []kgo.Opt{
-		kgo.MetadataMinAge(250 * time.Millisecond), // a retry waits for new metadata
-		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	opts := []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	if !s.Defaults {
+		opts = append(opts, kgo.MetadataMinAge(250*time.Millisecond)) // a retry waits for new metadata
 	}
 	if s.TransactionalID != "" {
-		opts = append(opts, kgo.TransactionalID(s.TransactionalID), kgo.TransactionTimeout(s.TransactionTimeout()))
+		opts = append(opts, kgo.TransactionalID(s.TransactionalID))
+	}
+	if s.TransactionalID != "" && !s.Defaults {
+		opts = append(opts, kgo.TransactionTimeout(s.TransactionTimeout()))
 	}
 	if acks, set := map[string]kgo.Acks{"0": kgo.NoAck(), "1": kgo.LeaderAck()}[s.Acks]; set {
 		opts = append(opts, kgo.RequiredAcks(acks))
@@ -37,8 +40,11 @@ func producerOptions(s driven.Settings) []kgo.Opt {
 }
 
 func consumerOptions(s driven.Settings) []kgo.Opt {
-	opts := []kgo.Opt{kgo.FetchMaxWait(driven.PollTime)}
-	if s.Safest {
+	var opts []kgo.Opt
+	if !s.Defaults {
+		opts = append(opts, kgo.FetchMaxWait(driven.PollTime))
+	}
+	if s.Safest || s.Committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if s.FetchBytes > 0 {
@@ -118,7 +124,10 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 			return committed, nil
 		}
 		opts = append(opts, kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Input), kgo.ConsumeResetOffset(start),
-			kgo.HeartbeatInterval(driven.Heartbeat), kgo.SessionTimeout(s.SessionTimeout()), kgo.AdjustFetchOffsetsFn(seek))
+			kgo.AdjustFetchOffsetsFn(seek))
+		if !s.Defaults {
+			opts = append(opts, kgo.HeartbeatInterval(driven.Heartbeat), kgo.SessionTimeout(s.SessionTimeout()))
+		}
 		opts = append(opts, state.listeners(s.Commits)...)
 		if s.Commits != "auto" {
 			opts = append(opts, kgo.DisableAutoCommit())

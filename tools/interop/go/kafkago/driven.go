@@ -23,14 +23,17 @@ func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.
 	}
 	transport, _, err := connect()
 	writer := &kafka.Writer{
-		Addr: kafka.TCP(bootstrap), Topic: s.Topic, Transport: transport, RequiredAcks: kafka.RequireAll,
-		BatchTimeout: 10 * time.Millisecond, Async: true, ErrorLogger: errorLogger,
+		Addr: kafka.TCP(bootstrap), Topic: s.Topic, Transport: transport, Async: true, ErrorLogger: errorLogger,
 		Balancer: kafka.BalancerFunc(func(m kafka.Message, _ ...int) int { return m.Partition }),
 		Completion: func(messages []kafka.Message, err error) {
 			for _, m := range messages {
 				m.WriterData.(func(error))(err)
 			}
 		},
+	}
+	if !s.Defaults {
+		writer.RequiredAcks = kafka.RequireAll
+		writer.BatchTimeout = 10 * time.Millisecond
 	}
 	return drivenProducer{writer}, errors.Join(err, s.Options.SetFields(writer, constants))
 }
@@ -55,6 +58,12 @@ type drivenConsumer struct {
 	polled   []kafka.Message
 	settings driven.Settings
 	assigned atomic.Int32
+	reading  chan readResult // of the call of ReadMessage that an earlier poll has begun, or nil
+}
+
+type readResult struct {
+	message kafka.Message
+	err     error
 }
 
 // Printf takes the assignment from the log of the reader, which has no method for it.
@@ -72,13 +81,18 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 		return nil, err
 	}
 	c := &drivenConsumer{settings: s.Settings}
-	// MaxWait is also the timeout of the socket. With a short one, a busy machine loses responses, which the output does not show.
 	config := kafka.ReaderConfig{
-		Brokers: []string{s.Bootstrap}, Topic: s.Input, MaxWait: 3 * time.Second, StartOffset: kafka.FirstOffset,
-		Partition: int(s.InputPartition), Dialer: dialer, Logger: c,
-		HeartbeatInterval: driven.Heartbeat, SessionTimeout: s.SessionTimeout(), JoinGroupBackoff: driven.Heartbeat, ErrorLogger: errorLogger,
+		Brokers: []string{s.Bootstrap}, Topic: s.Input, StartOffset: kafka.FirstOffset,
+		Partition: int(s.InputPartition), Dialer: dialer, Logger: c, ErrorLogger: errorLogger,
 	}
-	if s.Safest {
+	if !s.Defaults {
+		// MaxWait is also the timeout of the socket. With a short one, a busy machine loses responses, which the output does not show.
+		config.MaxWait = 3 * time.Second
+		config.HeartbeatInterval = driven.Heartbeat
+		config.SessionTimeout = s.SessionTimeout()
+		config.JoinGroupBackoff = driven.Heartbeat
+	}
+	if s.Safest || s.Committed {
 		config.IsolationLevel = kafka.ReadCommitted
 	}
 	if s.FetchBytes > 0 {
@@ -103,13 +117,31 @@ func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	return c, nil
 }
 
-// next returns the next record. With automatic commits it ignores the deadline, so those need OneByOne and enough input:
-// if the context ends during the commit, ReadMessage returns an error in place of the record.
+// next returns the next record. If the context of ReadMessage ends during its commit, it returns an error in place of the record.
+// So with automatic commits, next ignores the deadline, and needs OneByOne and enough input. With Defaults, it keeps the deadline,
+// and the next poll continues the call.
 func (c *drivenConsumer) next(ctx context.Context) (kafka.Message, error) {
-	if c.settings.Commits == "auto" {
-		return c.ReadMessage(context.WithoutCancel(ctx))
+	if c.settings.Commits != "auto" {
+		return c.FetchMessage(ctx)
 	}
-	return c.FetchMessage(ctx)
+	if !c.settings.Defaults {
+		return c.ReadMessage(context.Background())
+	}
+	if c.reading == nil {
+		reading := make(chan readResult, 1)
+		c.reading = reading
+		go func() {
+			message, err := c.ReadMessage(context.Background())
+			reading <- readResult{message, err}
+		}()
+	}
+	select {
+	case read := <-c.reading:
+		c.reading = nil
+		return read.message, read.err
+	case <-ctx.Done():
+		return kafka.Message{}, ctx.Err()
+	}
 }
 
 func (c *drivenConsumer) Poll() error {

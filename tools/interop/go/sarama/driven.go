@@ -26,10 +26,13 @@ func drivenConfig(s driven.Settings) *sarama.Config {
 	if s.Safest {
 		c.Producer.Retry.Max = 100
 		c.Metadata.Retry.Max = 100 // also limits how long a member waits for pending offsets
+	}
+	if s.Safest || s.Committed {
 		c.Consumer.IsolationLevel = sarama.ReadCommitted
 	}
-	if s.TransactionalID != "" {
-		c.Producer.Transaction.ID, c.Producer.Transaction.Timeout = s.TransactionalID, s.TransactionTimeout()
+	c.Producer.Transaction.ID = s.TransactionalID
+	if s.TransactionalID != "" && !s.Defaults {
+		c.Producer.Transaction.Timeout = s.TransactionTimeout()
 	}
 	if s.FetchBytes > 0 {
 		c.Consumer.Fetch.Default = s.FetchBytes
@@ -43,6 +46,9 @@ func openProducer(bootstrap string, idempotent bool, s driven.Settings) (driven.
 	if !idempotent {
 		c.Producer.Idempotent = false
 		c.Net.MaxOpenRequests = sarama.NewConfig().Net.MaxOpenRequests
+	}
+	if !idempotent && s.Defaults {
+		c.Producer.RequiredAcks = sarama.NewConfig().Producer.RequiredAcks
 	}
 	if err := s.Options.SetFields(c, constants); err != nil {
 		return nil, err
@@ -100,8 +106,15 @@ func (p drivenProducer) CommitTransaction(consumer driven.Consumer, next map[int
 
 func openConsumer(s driven.Subscription) (driven.Consumer, error) {
 	c := drivenConfig(s.Settings)
-	c.Consumer.MaxWaitTime = driven.PollTime
-	c.Consumer.Group.Session.Timeout = s.SessionTimeout()
+	c.Producer.Transaction.ID = ""
+	if s.Defaults {
+		c.Net.MaxOpenRequests = sarama.NewConfig().Net.MaxOpenRequests
+		c.Producer.Idempotent = false // it would forbid that
+		c.Consumer.Group.Heartbeat = sarama.NewConfig().Consumer.Group.Heartbeat
+	} else {
+		c.Consumer.MaxWaitTime = driven.PollTime
+		c.Consumer.Group.Session.Timeout = s.SessionTimeout()
+	}
 	if s.Latest {
 		c.Consumer.Offsets.Initial = sarama.OffsetNewest
 	}

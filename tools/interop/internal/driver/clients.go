@@ -44,6 +44,8 @@ var knownFacts = []string{
 	"rewinds",           // after an abort, its consumer returns to the committed offsets
 	"breaks-on-aborts",  // it fails on aborted input without a fault, which would hide the effect of a fault
 	"no-explanations",   // ../../explanations does not run it
+	"no-defaults",       // its adapter lacks Settings.Defaults, so ../../idle does not run it
+	"never-gives-up",    // it keeps a connection after a request's timeout
 	"optional",          // it has native code, and is left out where that cannot be installed
 }
 

@@ -8,6 +8,8 @@
 //	send MILLIS VALUE...            sends the values MILLIS apart, and prints "acked VALUE" or "failed VALUE" for each
 //	send-records RECORD...          is like send. A record is PARTITION,CONTENTS. The contents are TIMESTAMP,KEY,VALUE and a
 //	                                KEY,VALUE for each header; bytes are hexadecimal, and null is -
+//	write VALUE                     sends the value, and does not wait for the result
+//	pending                         prints "result N" with the number of the producer's writes that have no result yet
 //	consumer BOOTSTRAP KIND GROUP RESET OFFSET
 //	                                opens a consumer. KIND is classic, consumer, share or assign, and RESET is earliest or
 //	                                latest. Unless OFFSET is -1, it seeks there in partition 0 before its first fetch
@@ -75,6 +77,11 @@ type Settings struct {
 	// Options override the other settings. They have the library's own names, in the form NAME=VALUE;NAME=VALUE. The adapters of
 	// clients with the fact no-explanations ignore them.
 	Options string `json:"options,omitempty"`
+
+	// With Defaults, the library keeps its own timeouts, intervals and retries, and a producer that is not idempotent keeps its
+	// acks. The adapters of clients with the fact no-defaults ignore these settings.
+	Defaults  bool `json:"defaults,omitempty"`
+	Committed bool `json:"committed,omitempty"` // read_committed, without the retries of Safest
 
 	// Only the programs of Java, confluent-kafka and franz-go know these settings.
 	Acks           string `json:"acks,omitempty"`           // 0 or 1, in place of all

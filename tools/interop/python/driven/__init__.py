@@ -40,6 +40,12 @@ class Settings(NamedTuple):
     explicitAcks: bool = False
     defaultVersion: bool = False
     options: str = ""
+    defaults: bool = False
+    committed: bool = False
+
+    def tuned(self, settings: dict[str, Any]) -> dict[str, Any]:
+        """Returns the settings, unless the library keeps its defaults."""
+        return {} if self.defaults else settings
 
     def overrides(self) -> dict[str, Any]:
         """Returns the options, with numbers and Booleans as such."""
@@ -49,11 +55,11 @@ class Settings(NamedTuple):
 
     def producer_arguments(self, idempotent: bool) -> dict[str, Any]:
         """Returns the settings as kafka-python and aiokafka take them."""
+        tuning = {"acks": "all", "transaction_timeout_ms": self.transactionMillis}
         return {
             "enable_idempotence": idempotent,
-            "acks": "all",
             "transactional_id": self.transactionalId,
-            "transaction_timeout_ms": self.transactionMillis,
+            **self.tuned(tuning),
         } | self.overrides()
 
 
@@ -108,17 +114,20 @@ class Subscription(NamedTuple):
 
     def arguments(self) -> dict[str, object]:
         """Returns the settings as kafka-python and aiokafka take them."""
-        isolation = "read_committed" if self.settings.safest else "read_uncommitted"
+        committed = self.settings.safest or self.settings.committed
+        tuning = {
+            "fetch_max_wait_ms": 100,
+            "heartbeat_interval_ms": 500,
+            "session_timeout_ms": self.settings.sessionMillis,
+        }
         return {
             "bootstrap_servers": self.bootstrap,
             "group_id": None if self.kind == "assign" else self.group,
             "auto_offset_reset": self.reset,
             "enable_auto_commit": self.settings.commits == "auto",
-            "isolation_level": isolation,
+            "isolation_level": "read_committed" if committed else "read_uncommitted",
             "max_partition_fetch_bytes": self.settings.fetchBytes,
-            "fetch_max_wait_ms": 100,
-            "heartbeat_interval_ms": 500,
-            "session_timeout_ms": self.settings.sessionMillis,
+            **self.settings.tuned(tuning),
         } | self.settings.overrides()
 
 
@@ -150,6 +159,10 @@ class Session:
                 )
             case ["send-records", *words]:
                 self.producer.send([(w, Record.parse(w)) for w in words], 0)
+            case ["write", value]:
+                self.producer.write(self.record(value))
+            case ["pending"]:
+                print("result", self.producer.pending())
             case ["close-producer"]:
                 self.producer.close()
             case ["consumer", bootstrap, kind, group, reset, start]:

@@ -46,6 +46,7 @@ def call(function: Callable[..., None], *args: object) -> None:
 class Producer:
     def __init__(self, bootstrap: str, idempotent: bool, settings: Settings) -> None:
         self.settings = settings
+        self.writes: list[asyncio.Future[Any]] = []
         wait(self._start(bootstrap, idempotent))
 
     async def _start(self, bootstrap: str, idempotent: bool) -> None:
@@ -79,6 +80,13 @@ class Producer:
         for future, word in words.items():
             if future.done():
                 report(word, future.exception())
+
+    def write(self, r: Record) -> None:
+        sending = self.producer.send(self.settings.topic, r.value, r.key, r.partition)
+        self.writes.append(wait(sending))
+
+    def pending(self) -> int:
+        return sum(not write.done() for write in self.writes)
 
     def begin(self) -> None:
         wait(self.producer.begin_transaction())

@@ -4,6 +4,7 @@ import gzip
 import logging
 import queue
 import time
+from typing import Any
 
 import kafka
 from kafka.net.sasl.oauth import AbstractTokenProvider
@@ -26,12 +27,13 @@ LOGIN = login.arguments(Tokens())
 class Producer:
     def __init__(self, bootstrap: str, idempotent: bool, settings: Settings) -> None:
         self.settings = settings
+        self.writes: list[Any] = []
         timeouts = {"request_timeout_ms": 8000, "delivery_timeout_ms": 10000}
         self.producer = kafka.KafkaProducer(
             bootstrap_servers=bootstrap,
             **settings.producer_arguments(idempotent),
             **LOGIN,
-            **({} if settings.safest else timeouts),
+            **({} if settings.safest else settings.tuned(timeouts)),
         )
         if settings.transactionalId:
             self.producer.init_transactions()
@@ -62,6 +64,13 @@ class Producer:
             if error and self.settings.transactionalId:
                 raise error  # the other futures may not end before the abort
 
+    def write(self, r: Record) -> None:
+        topic = self.settings.topic
+        self.writes.append(self.producer.send(topic, r.value, r.key, [], r.partition))
+
+    def pending(self) -> int:
+        return sum(not write.is_done for write in self.writes)
+
     def send_offsets(self, source: Consumer, ends: dict[int, int]) -> None:
         offsets = {
             source.first._replace(partition=p): kafka.OffsetAndMetadata(end, "", -1)
@@ -79,7 +88,8 @@ class Consumer(kafka.AsyncConsumerRebalanceListener):
         self.first = kafka.TopicPartition(
             wanted.settings.input, wanted.settings.inputPartition
         )
-        self.wanted, self.safest = wanted, wanted.settings.safest
+        self.wanted = wanted
+        self.patient = wanted.settings.safest or wanted.settings.defaults
         self.limit = 1 if wanted.settings.oneByOne else None
         if wanted.kind == "assign":
             self.consumer.assign([self.first])
@@ -105,7 +115,7 @@ class Consumer(kafka.AsyncConsumerRebalanceListener):
 
     def poll(self) -> list[Record]:
         # A join can end unnoticed between short polls, and then no heartbeat follows.
-        millis = 10000 if self.safest and not self.consumer.assignment() else 100
+        millis = 10000 if self.patient and not self.consumer.assignment() else 100
         polled = self.consumer.poll(timeout_ms=millis, max_records=self.limit)
         self.metadata = self.consumer.group_metadata()
         return records_of(polled)

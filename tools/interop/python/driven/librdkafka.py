@@ -18,7 +18,8 @@ class Producer:
         config = {"bootstrap.servers": bootstrap, "enable.idempotence": idempotent}
         if settings.transactionalId:
             config["transactional.id"] = settings.transactionalId
-            config["transaction.timeout.ms"] = settings.transactionMillis
+            timeout = {"transaction.timeout.ms": settings.transactionMillis}
+            config |= settings.tuned(timeout)
         if settings.oneInFlight:
             config["max.in.flight"] = 1
         if settings.acks:
@@ -56,6 +57,13 @@ class Producer:
         while len(self.producer) > 0 and not failed:
             self.producer.poll(0.1)
         returned = True
+
+    def write(self, r: Record) -> None:
+        self.producer.produce(self.settings.topic, r.value, r.key, r.partition)
+
+    def pending(self) -> int:
+        self.producer.poll(0)
+        return len(self.producer)
 
     def flush(self) -> None:
         try:
@@ -107,7 +115,7 @@ def consumer_config(wanted: Subscription) -> dict[str, object]:
     return login.librdkafka() | {
         "bootstrap.servers": wanted.bootstrap,
         "group.id": wanted.group,  # required even for assign()
-        "fetch.wait.max.ms": 100,
+        **wanted.settings.tuned({"fetch.wait.max.ms": 100}),
     }
 
 
@@ -123,7 +131,7 @@ class Consumer:
         }
         if wanted.kind == "consumer":
             config["group.protocol"] = "consumer"
-        else:
+        elif not self.settings.defaults:
             config["heartbeat.interval.ms"] = 500
             config["session.timeout.ms"] = self.settings.sessionMillis
         if self.settings.uncommitted:
@@ -150,7 +158,7 @@ class Consumer:
             assign(self.consumer, [at])
         elif self.settings.commits == "revoke":
             self.consumer.subscribe([wanted.settings.input], on_revoke=self.revoked)
-        elif self.settings.safest and not moves_start:
+        elif (self.settings.safest or self.settings.defaults) and not moves_start:
             self.consumer.subscribe([wanted.settings.input])
         else:
             self.consumer.subscribe([wanted.settings.input], on_assign=assign)
