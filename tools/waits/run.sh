@@ -4,8 +4,10 @@
 # On three brokers, confluent-kafka's KIP-848 consumer can rejoin too late after a reset, and then gets a note.
 # run.sh faults [FLAG...]: checks the documented fault test against the log instead; see faults.py.
 # run.sh services [FLAG...]: runs the tests of docs/guides/service-tests.md against six services; see service_tests.py. Also needs go and npm.
+# run.sh idle [FLAG...]: checks the wait until idle with generated cases; see ../interop/idle. Also needs go and npm.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+test "${1:-}" != idle || exec go -C "$here/.." run ./interop/idle "${@:2}"
 . "$here/../interop/jvm.sh"
 kafka=$(awk '$1 == "java" { print $2 }' "$here/../interop/clients.txt" | sort -V | tail -1)
 CACHE=$JVM_CACHE "$here/../interop/install" python
