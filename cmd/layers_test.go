@@ -53,7 +53,7 @@ var commandPackages = map[string][]string{
 // clients lists the parts that connect to brokers as Kafka clients.
 var clients = []string{
 	"conformance", "cmd", "testkit", "broker/brokertest", "protocol/logfetch",
-	"internal/testing/readtest", "internal/leaders", "internal/sharegroup", "internal/strictmode/unready",
+	"internal/testing/readtest", "internal/leaders", "internal/members", "internal/sharegroup", "internal/strictmode/unready",
 }
 
 // banned lists imports that only the named parts may have.

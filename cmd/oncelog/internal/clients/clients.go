@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/sleep"
 )
@@ -84,19 +83,4 @@ func Read(ctx context.Context, topic string, ends map[int32]int64, each func(*kg
 		})
 	}
 	return nil
-}
-
-// Leave removes a dead member from its group, which would otherwise wait until the member's session times out. static
-// is the member's group.instance.id, or nil.
-func Leave(ctx context.Context, client *kgo.Client, group, member string, static *string) error {
-	request := kmsg.NewPtrLeaveGroupRequest()
-	request.Group, request.MemberID = group, member
-	one := kmsg.NewLeaveGroupRequestMember()
-	one.MemberID, one.InstanceID = member, static
-	request.Members = append(request.Members, one)
-	response, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return err
-	}
-	return kerr.ErrorForCode(response.ErrorCode)
 }

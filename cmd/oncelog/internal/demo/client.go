@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/internal/clients"
+	"github.com/oncelog/oncelog/internal/members"
 )
 
 // A Client is a franz-go client that reports its actions as steps, counts records in the scene's ledger, and can crash.
@@ -184,7 +184,7 @@ func (c *Client) leave(ctx context.Context, member string) {
 	if member == "" {
 		return
 	}
-	if err := clients.Leave(ctx, c.scene.stage.plain, c.scene.Group, member, nil); err != nil {
+	if err := members.Remove(ctx, c.scene.stage.plain, members.Member{Group: c.scene.Group, ID: member}); err != nil {
 		c.scene.must(fmt.Errorf("remove %s from its group: %w", c.Name, err))
 	}
 }

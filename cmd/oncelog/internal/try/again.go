@@ -72,7 +72,7 @@ func reopen(ctx context.Context, o Options, earlier *verdict.Result) (s *session
 	dir = filepath.Join(o.Store.Dir, earlier.Try, verdict.AgainFolder)
 	removeLogin, err := openLogin(&s.result.Settings)
 	end = func() error {
-		s.guard.close()
+		s.guard.Close()
 		return errors.Join(forwarder.close(), removeLogin())
 	}
 	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may contain files that this run will not overwrite

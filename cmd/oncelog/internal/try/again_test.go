@@ -64,7 +64,7 @@ func TestARepeatedRunComesAsFar(t *testing.T) {
 	settings := settingsOf(t, "racing")
 	settings.Quiet *= 4
 	s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 		t.Run(string(act), func(t *testing.T) {
 			t.Parallel()
 			s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after")}, "try")
-			defer s.guard.close()
+			defer s.guard.Close()
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -128,7 +128,7 @@ func TestEachAttemptIsTold(t *testing.T) {
 	var told []Progress
 	tell := func(p Progress) { told = append(told, Progress{Total: p.Total, Done: p.Done}) }
 	s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after"), Progress: tell}, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

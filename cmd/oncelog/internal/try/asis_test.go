@@ -232,7 +232,7 @@ func TestADatabaseThatDiesIsNotBlamedOnTheProgram(t *testing.T) {
 	if !lives || s == nil {
 		return
 	}
-	defer s.guard.close()
+	defer s.guard.Close()
 	want := "--uses " + bankVariable
 	kill := plan.Failure{Act: plan.KillBefore, Step: story.Step{API: "OffsetCommit", Topic: "orders", Nth: 1}}
 	if r := s.runIfPossible(t.Context(), 2, kill); r.Judged() || !strings.HasPrefix(r.Problem, want) {

@@ -137,7 +137,7 @@ func tryOnlyWith(t *testing.T, o Options, act plan.Act) *verdict.Result {
 	t.Helper()
 	o.Settings.RecordsIsDefault, o.Settings.Runs = true, 1
 	s := open(o, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -318,7 +318,7 @@ func TestAShutdownReachesAFastProgramAtWork(t *testing.T) {
 	o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "printer")}
 	o.Settings.Effects = []string{"stdout"}
 	s := open(o, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

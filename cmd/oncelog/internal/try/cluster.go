@@ -24,8 +24,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/internal/freeport"
+	"github.com/oncelog/oncelog/internal/members"
 	"github.com/oncelog/oncelog/internal/schema/serde"
-	"github.com/oncelog/oncelog/internal/sharegroup"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -263,15 +263,11 @@ func (c *cluster) commandBrokers() (brokers string, err error) {
 // removeMembers removes the members of a dead instance from their groups, so that their partitions are reassigned
 // immediately. Unknown members are ignored.
 // Otherwise each restart would wait for the session timeout.
-func (c *cluster) removeMembers(ctx context.Context, members []member) error {
-	for _, m := range members {
-		leave := func() error { return clients.Leave(ctx, c.plain, m.group, m.id, m.static) }
-		if m.shares {
-			leave = func() error { return sharegroup.Leave(ctx, c.plain, m.group, m.id) }
-		}
-		err := leave()
-		if err != nil && !errors.Is(err, kerr.UnknownMemberID) {
-			return fmt.Errorf("remove a dead member from group %s: %w", m.group, err)
+func (c *cluster) removeMembers(ctx context.Context, dead []member) error {
+	for _, m := range dead {
+		err := members.Remove(ctx, c.plain, members.Member{Group: m.group, ID: m.id, Static: m.static, Shares: m.shares})
+		if err != nil {
+			return err
 		}
 	}
 	return nil

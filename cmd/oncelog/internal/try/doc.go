@@ -48,7 +48,6 @@
 //	program.go    the instances of the program; environment.go their variables; printed.go their output
 //	services.go   the relays of --uses (internal/relay, internal/address); calls.go the service of --calls
 //	slots.go      the database of its own that {slot} gives it
-//	process.go    their processes; guard.go ends them if oncelog is killed
 //	load.go       the machine's CPU load, which can extend a run's timeout
 //	traffic.go    the requests and responses between program and brokers; decode.go, sharing.go and sequence.go decode them
 //	exchange.go   the same for requests outside Kafka

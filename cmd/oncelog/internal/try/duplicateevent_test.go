@@ -30,7 +30,7 @@ func TestAnOffsetDoesNotIdentifyADuplicateEvent(t *testing.T) {
 			settings.Program = append(settings.Program, "offset key", fmt.Sprint(c.byOffset))
 			settings.Calls, settings.Records = []string{"PAY"}, 6
 			s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
-			defer s.guard.close()
+			defer s.guard.Close()
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -91,7 +91,7 @@ func TestAnUnprocessedDuplicateEventIsNoSuccess(t *testing.T) {
 			settings.Program = append(settings.Program, c.does)
 			settings.Calls, settings.Records, settings.Partitions = []string{"PAY"}, boundedEnd, 1
 			s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
-			defer s.guard.close()
+			defer s.guard.Close()
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/internal/clientenv"
 	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
@@ -32,13 +33,7 @@ func (c *cluster) bootstrap(p *proxy.Proxy) string {
 // environment returns the environment for cmd, whose directory is set: oncelog's own, plus variables for the bootstrap addresses
 // brokers, the schema registry, the port unless it is 0, and the login.
 func (t *trial) environment(cmd *exec.Cmd, brokers string, port int) []string {
-	all := append(cmd.Environ(), "PYTHONUNBUFFERED=1")
-	for _, name := range config.BrokerVariables {
-		all = append(all, name+"="+brokers)
-	}
-	for _, name := range config.RegistryVariables {
-		all = append(all, name+"="+t.cluster.schemasAt)
-	}
+	all := append(cmd.Environ(), clientenv.Of(brokers, t.cluster.schemasAt)...)
 	if port > 0 {
 		for _, name := range portVariables {
 			all = append(all, fmt.Sprintf("%s=%d", name, port))

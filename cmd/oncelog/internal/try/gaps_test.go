@@ -117,7 +117,7 @@ func tryCases(t *testing.T, settings config.Settings, kind string, faulty bool, 
 		t.Fatal(err)
 	}
 	s := open(o, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -74,7 +74,7 @@ func TestOldRowsDoNotCompleteTheFirstRun(t *testing.T) {
 	t.Parallel()
 	for row, want := range map[string]bool{"KEY|open": false, "KEY|paid": true, "": true} {
 		s := open(editOptions(t, row, true), "try")
-		defer s.guard.close()
+		defer s.guard.Close()
 		if err := s.findInitialRows(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
+	"github.com/oncelog/oncelog/internal/clientenv"
 )
 
 // openLogin creates, in a temporary directory, the certificates and client files for --tls and --user, which all runs
@@ -101,7 +102,7 @@ func loginEnvironment(s *login.Setup) (all []string) {
 // placeholders returns a replacer for the placeholders in the program's arguments: {brokers}, and {ca}, {user},
 // {password} and {config} where they apply.
 func placeholders(s *login.Setup, brokers string) *strings.Replacer {
-	all := []string{"{brokers}", brokers}
+	all := []string{clientenv.Placeholder, brokers}
 	if s.TLS {
 		all = append(all, "{ca}", s.CA())
 	}

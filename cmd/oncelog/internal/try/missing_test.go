@@ -300,7 +300,7 @@ func TestTheRepeatedBaselineOfAnAggregateDoesNotWaitAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := open(o, "aggregate")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -141,7 +141,7 @@ func (t *trial) salvage(ctx context.Context, r *verdict.Run) {
 	ctx, cancel := context.WithTimeout(ctx, closeTime)
 	defer cancel()
 	for _, p := range t.programs {
-		p.process.kill()
+		p.process.Kill()
 	}
 	yields, err := t.yields(ctx)
 	if err != nil {

@@ -57,7 +57,7 @@ func (t *trial) rejectCalls(ctx context.Context, p *program, in *injection, stat
 // outlast waits until a service's downtime is over or the instance p exits, and then tells the run to expect a retry. A
 // program that exits is restarted only afterwards, so it need not wait.
 func (t *trial) outlast(ctx context.Context, p *program, in *injection) error {
-	_, err := waitFor(ctx, downtime, p.process.done)
+	_, err := waitFor(ctx, downtime, p.process.Done())
 	t.cluster.traffic.expectRetry(p.number, in.Step)
 	return err
 }
@@ -67,7 +67,7 @@ func (t *trial) outlast(ctx context.Context, p *program, in *injection) error {
 func (t *trial) outlastRetries(ctx context.Context, p *program, in *injection) error {
 	end, traffic := beginOutage(p, in), t.cluster.traffic
 	for began := time.Now(); t.failure.outlasted == 0; {
-		exited, err := waitFor(ctx, outageInterval, p.process.done)
+		exited, err := waitFor(ctx, outageInterval, p.process.Done())
 		if err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (t *trial) killInOutage(ctx context.Context, p *program, in *injection) err
 	if _, err := t.awaitOvertaking(ctx, p); err != nil {
 		return err
 	}
-	if p.process.over() { // the run restarts it
+	if p.process.IsOver() { // the run restarts it
 		return end()
 	}
 	t.failure.killedInOutage = true
@@ -113,7 +113,7 @@ func (t *trial) awaitOvertaking(ctx context.Context, p *program) (committed bool
 		if waited := time.Since(began); ceased && (passed || waited > limit) || waited > 2*limit {
 			return last > 0, nil
 		}
-		if exited, err := waitFor(ctx, outageInterval, p.process.done); exited || err != nil {
+		if exited, err := waitFor(ctx, outageInterval, p.process.Done()); exited || err != nil {
 			return last > 0, err
 		}
 	}

@@ -28,7 +28,7 @@ func (t *trial) rejectAndAwaitOvertaking(ctx context.Context, f plan.Failure) (c
 		return came, err
 	}
 	p := t.programs[0]
-	if err := t.awaitPassingCommit(ctx, p, o, decided); err != nil || !isClosed(o.committed) || p.process.over() {
+	if err := t.awaitPassingCommit(ctx, p, o, decided); err != nil || !isClosed(o.committed) || p.process.IsOver() {
 		return true, err
 	}
 	t.failure.killedAtOvertake = true
@@ -47,7 +47,7 @@ func (t *trial) awaitPassingCommit(ctx context.Context, p *program, o *overtakin
 			return context.Cause(ctx)
 		case <-decided:
 			return nil
-		case <-p.process.done:
+		case <-p.process.Done():
 			return nil
 		case <-overtaken:
 			overtaken, isHolding = nil, true

@@ -61,7 +61,7 @@ func TestARowMayStandForSeveralRecords(t *testing.T) {
 				o.Input = append(o.Input, &kgo.Record{Key: fmt.Append(nil, "account-", n%4), Value: fmt.Append(nil, "payment ", n)})
 			}
 			s := open(o, "try")
-			defer s.guard.close()
+			defer s.guard.Close()
 			baseline := s.trial(0, working)
 			learned, err := s.observe(t.Context(), baseline)
 			if err != nil {

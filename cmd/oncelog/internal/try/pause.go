@@ -26,7 +26,7 @@ func (t *trial) pauseForSession(ctx context.Context, p *program, in *injection) 
 }
 
 func (t *trial) suspend(p *program, detail string) {
-	p.process.group.Pause()
+	p.process.Pause()
 	p.paused = true
 	t.cluster.traffic.note(p.number, story.Paused, detail)
 }

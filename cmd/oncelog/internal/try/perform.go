@@ -231,7 +231,7 @@ func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) e
 
 // killAmidInput kills p, and writes the rest of the input before the next instance starts.
 func (t *trial) killAmidInput(ctx context.Context, p *program, _ *injection) error {
-	p.process.kill()
+	p.process.Kill()
 	if err := t.feedWithheld(ctx, len(t.withheld)); err != nil {
 		return err
 	}
@@ -271,14 +271,14 @@ func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error 
 	answered := t.cluster.traffic.watch(func(l *story.Line) bool {
 		return l.Program == p.number && l.Act != "" && !l.HeldBack && l.AnsweredMs > 0
 	})
-	p.process.group.Terminate()
-	if _, err := waitFor(ctx, drain, p.process.done); err != nil {
+	p.process.Terminate()
+	if _, err := waitFor(ctx, drain, p.process.Done()); err != nil {
 		return err
 	}
 	if err := in.release(); err != nil {
 		return err
 	}
-	if !p.process.over() {
+	if !p.process.IsOver() {
 		if err := t.held.release(); err != nil {
 			return err
 		}
@@ -292,11 +292,11 @@ func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error 
 
 // interruptAfter sends SIGTERM to p after delay, and restarts it. If p exits earlier, the run restarts it.
 func (t *trial) interruptAfter(ctx context.Context, p *program, delay time.Duration) error {
-	if exited, err := waitFor(ctx, delay, p.process.done); exited || err != nil {
+	if exited, err := waitFor(ctx, delay, p.process.Done()); exited || err != nil {
 		return err
 	}
 	t.cluster.traffic.note(p.number, story.Interrupted, "SIGTERM")
-	p.process.group.Terminate()
+	p.process.Terminate()
 	if err := t.held.release(); err != nil {
 		return err
 	}
@@ -305,11 +305,11 @@ func (t *trial) interruptAfter(ctx context.Context, p *program, delay time.Durat
 
 // restartAfterGrace kills p, which was sent SIGTERM, unless it exits within the grace period, and starts a new instance.
 func (t *trial) restartAfterGrace(ctx context.Context, p *program) error {
-	if _, err := waitFor(ctx, config.Grace, p.process.done); err != nil {
+	if _, err := waitFor(ctx, config.Grace, p.process.Done()); err != nil {
 		return err
 	}
-	p.process.kill() // does nothing if it has exited
-	t.cluster.traffic.note(p.number, story.Exited, p.process.ended())
+	p.process.Kill() // does nothing if it has exited
+	t.cluster.traffic.note(p.number, story.Exited, p.process.Ended())
 	if err := t.end(ctx, p, false); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 func TestARequestUnderWayArrives(t *testing.T) {
 	t.Parallel()
 	s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after")}, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func TestABrokerThatDoesNotLeadRefusesAll(t *testing.T) {
 	settings := settingsOf(t, "refused")
 	settings.Inputs = nil
 	s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settings}, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestABrokerThatDoesNotLeadRefusesAll(t *testing.T) {
 func TestAProgramWithItsOwnTopicThatWaitsForItsWrites(t *testing.T) {
 	t.Parallel()
 	s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "own topic")}, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 const (
@@ -30,7 +31,7 @@ type program struct {
 	proxy    *proxy.Proxy
 	faults   *fault.Set // of its proxy
 	services []*service
-	process  *process
+	process  *procgroup.Process
 	paused   bool // it is suspended, so the run does not wait for it
 }
 
@@ -58,7 +59,7 @@ func (t *trial) start() (*program, error) {
 		t.poster.setProgram(p.number)
 	}
 	cmd := t.programCommand(p)
-	if p.process, err = startProcess(cmd, t.guard); err != nil {
+	if p.process, err = t.guard.Start(cmd); err != nil {
 		return nil, errors.Join(fmt.Errorf("start the program: %w", err), p.close())
 	}
 	t.cluster.traffic.note(p.number, story.Started, fmt.Sprintf("process %d", cmd.Process.Pid))
@@ -69,10 +70,10 @@ func (t *trial) start() (*program, error) {
 // end cleans up after p, an instance of the program under test, has exited: it closes its proxy and services, and
 // removes its members from their groups. If expires is true, it lets their sessions time out instead.
 func (t *trial) end(ctx context.Context, p *program, expires bool) error {
-	err := errors.Join(p.process.err, p.close())
+	err := errors.Join(p.process.Err(), p.close())
 	t.programs = slices.DeleteFunc(t.programs, func(o *program) bool { return o == p })
-	t.used += p.process.used()
-	t.peakMemory = max(t.peakMemory, p.process.peakMemory())
+	t.used += p.process.Used()
+	t.peakMemory = max(t.peakMemory, p.process.PeakMemory())
 	for _, s := range p.services[:len(t.settings.Services)] {
 		t.connections = max(t.connections, s.listener.Peak())
 	}
@@ -86,7 +87,7 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 // kill kills p, an instance of the program under test, and starts a new one. If expires is true, p's group sessions
 // time out first, because the brokers' clock is advanced past them; otherwise its members are removed immediately.
 func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
-	p.process.kill()
+	p.process.Kill()
 	t.cluster.traffic.note(p.number, story.Killed, "SIGKILL")
 	if err := t.end(ctx, p, expires); err != nil {
 		return err
@@ -104,7 +105,7 @@ func (t *trial) stop(ctx context.Context) (killed bool, err error) {
 		if t.learned != nil && t.learned.IgnoresSIGTERM {
 			within = 0
 		}
-		killed = p.process.stop(within) || killed
+		killed = p.process.Stop(within) || killed
 		errs = append(errs, t.end(ctx, p, false))
 	}
 	return killed, errors.Join(errs...)
@@ -124,9 +125,9 @@ func (t *trial) connected() bool {
 // instance is running, restarts the program, reports that the run is over, or returns an error. done reports whether
 // all input has been consumed.
 func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, err error) {
-	how := p.process.ended()
+	how := p.process.Ended()
 	t.cluster.traffic.note(p.number, story.Exited, how)
-	failed := !p.process.cmd.ProcessState.Success()
+	failed := p.process.Failed()
 	if err := t.end(ctx, p, false); err != nil {
 		return false, err
 	}

@@ -50,7 +50,7 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	patience, cancel := withLoadTimeout(context.WithoutCancel(ctx), runLimit(t.settings, t.learned)/2, extends)
 	defer cancel()
 	select {
-	case <-second.process.done:
+	case <-second.process.Done():
 		if !isClosed(joins) {
 			return t.secondExited()
 		}
@@ -206,6 +206,6 @@ func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 	}
 	t.cluster.traffic.note(p.number, story.Resumed, "SIGCONT")
 	p.paused = false
-	p.process.group.Resume()
+	p.process.Resume()
 	return errors.Join(in.release(), t.held.release())
 }

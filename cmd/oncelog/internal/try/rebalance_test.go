@@ -57,7 +57,7 @@ func TestASecondInstanceThatExits(t *testing.T) {
 			o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "unlucky")}
 			o.Settings.OwnFolder, o.Settings.Program = true, append(o.Settings.Program, c.run, c.err)
 			s := open(o, "try")
-			defer s.guard.close()
+			defer s.guard.Close()
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -98,7 +98,7 @@ func TestASecondInstanceMustConsume(t *testing.T) {
 				o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, program)}
 				o.Settings.OwnFolder, o.Settings.Timeout = true, time.Minute
 				s := open(o, "try")
-				defer s.guard.close()
+				defer s.guard.Close()
 				if err := s.learn(t.Context()); err != nil {
 					t.Fatal(err)
 				}

@@ -90,7 +90,7 @@ func (t *trial) awaitSuccessor(ctx context.Context, decided <-chan struct{}) err
 			t.failure.markersMs = t.cluster.traffic.now()
 		}
 	}()
-	exited := t.programs[len(t.programs)-1].process.done
+	exited := t.programs[len(t.programs)-1].process.Done()
 	patience := time.NewTimer(slowestTimer + time.Duration(t.learned.Seconds*float64(time.Second)))
 	defer patience.Stop()
 	select {

@@ -69,7 +69,7 @@ func TestTheDefaultBudgetTriesEachKind(t *testing.T) {
 		o := Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, "after")}
 		o.Settings.Budget, o.Settings.BudgetIsLeast = -time.Second, isDefault
 		s := open(o, "try")
-		defer s.guard.close()
+		defer s.guard.Close()
 		if err := s.learn(t.Context()); err != nil {
 			t.Fatal(err)
 		}

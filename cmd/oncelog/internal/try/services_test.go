@@ -37,7 +37,7 @@ func tryThese(t *testing.T, o Options, failures ...plan.Failure) (*verdict.Resul
 		t.Fatal(err)
 	}
 	s := open(o, "try")
-	defer s.guard.close()
+	defer s.guard.Close()
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,7 @@ func TestSlotsThatAreNotSeparateAreNotUsed(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := open(o, "try")
-			defer s.guard.close()
+			defer s.guard.Close()
 			if err := s.learn(t.Context()); err != nil {
 				t.Fatal(err)
 			}

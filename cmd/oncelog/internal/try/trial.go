@@ -19,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/plan"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
+	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 const (
@@ -39,7 +40,7 @@ type trial struct {
 	sent        map[string]int  // Learned.Sent
 	startup     time.Duration   // how long a program without --input may need for its first request; 0 if it must send one
 	controlDone <-chan struct{} // closed when Learned.Unstable is set; nil if it already is
-	guard       *guard
+	guard       *procgroup.Guard
 	forwarder   *forwarder             // nil without --listen
 	schemas     []*kgo.Record          // of a fixture
 	dir         string                 // of the run's files
@@ -304,7 +305,7 @@ func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err erro
 	}
 	done := t.phase != unwritten && traffic.consumed(t.cluster.ends) && t.posted()
 	for _, p := range slices.Clone(t.programs) {
-		if p.process.over() {
+		if p.process.IsOver() {
 			over, err := t.ended(ctx, p, done)
 			if over || err != nil {
 				return over, err
@@ -356,7 +357,7 @@ func (t *trial) quietPeriod(toCome bool) time.Duration {
 func (t *trial) close() error {
 	var errs []error
 	for _, p := range t.programs {
-		p.process.kill()
+		p.process.Kill()
 		errs = append(errs, p.close())
 	}
 	if t.poster != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/verdict"
 	"github.com/oncelog/oncelog/internal/phrase"
+	"github.com/oncelog/oncelog/internal/procgroup"
 	"github.com/oncelog/oncelog/internal/schema/serde"
 	"github.com/oncelog/oncelog/testkit/fixture"
 )
@@ -66,7 +67,7 @@ func isLate(err error) bool {
 type session struct {
 	Options
 	result     *verdict.Result
-	guard      *guard
+	guard      *procgroup.Guard
 	forwarder  *forwarder // nil without --listen
 	earlier    trace      // of the run that is repeated
 	concurrent bool       // several runs execute concurrently
@@ -95,7 +96,7 @@ func open(o Options, name string) *session {
 		o.Input = generate(&o.Settings)
 	}
 	result := &verdict.Result{Try: name, Began: time.Now(), Settings: o.Settings, Tried: []verdict.Run{}, Effects: []verdict.Effect{}}
-	return &session{Options: o, result: result, guard: startGuard()}
+	return &session{Options: o, result: result, guard: procgroup.StartGuard()}
 }
 
 // resolve unpacks the fixture, reads the --uses variables, compiles the --ignore patterns, and checks that the services
@@ -137,7 +138,7 @@ func Do(ctx context.Context, o Options) (*verdict.Result, error) {
 	}
 	s := open(o, name)
 	s.forwarder = forwarder
-	defer s.guard.close()
+	defer s.guard.Close()
 	removeLogin, err := openLogin(&s.result.Settings)
 	if err == nil {
 		err = s.learn(ctx)

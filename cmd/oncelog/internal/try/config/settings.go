@@ -20,21 +20,10 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/internal/address"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/match"
+	"github.com/oncelog/oncelog/internal/clientenv"
 	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/internal/shell"
 )
-
-// BrokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.
-var BrokerVariables = []string{
-	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS", "KAFKA_BROKER", "ONCELOG_BROKERS",
-	"SPRING_KAFKA_BOOTSTRAP_SERVERS", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
-	"QUARKUS_KAFKA_BOOTSTRAP_SERVERS", "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_BOOTSTRAP_SERVERS",
-}
-
-// RegistryVariables are the environment variables from which programs and frameworks read the URL of their schema registry.
-var RegistryVariables = []string{
-	"SCHEMA_REGISTRY_URL", "SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_SCHEMA_REGISTRY_URL",
-}
 
 // Settings specify the program to run and the outputs to check. They are sufficient to repeat a run.
 type Settings struct {
@@ -147,7 +136,7 @@ func (s *Settings) checkNames() error {
 		if !variableName().MatchString(name) { // it may be a value with a password, so the error does not quote it
 			return errors.New("--uses and --calls take the name of an environment variable, without $, such as DATABASE_URL")
 		}
-		if slices.Contains(slices.Concat(BrokerVariables, RegistryVariables), name) {
+		if slices.Contains(slices.Concat(clientenv.BrokerVariables, clientenv.RegistryVariables), name) {
 			return fmt.Errorf("%s cannot be given to --uses or --calls, because oncelog sets it for the run's brokers", name)
 		}
 		if slices.Contains(variables[:i], name) {

@@ -1,4 +1,4 @@
-package try
+package procgroup
 
 import (
 	"os/exec"
@@ -9,7 +9,7 @@ import (
 // separate cleanup process.
 func dieWithParent(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
-// peakMemory returns the most bytes of memory that the exited process had. Linux reports at least what oncelog had when it started it.
-func (p *process) peakMemory() int64 {
+// PeakMemory returns the most bytes of memory that the exited process had. Linux reports at least what oncelog had when it started it.
+func (p *Process) PeakMemory() int64 {
 	return int64(p.cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) << 10
 }

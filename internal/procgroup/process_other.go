@@ -1,6 +1,6 @@
 //go:build !linux
 
-package try
+package procgroup
 
 import "os/exec"
 
@@ -8,5 +8,5 @@ import "os/exec"
 // On Windows, its job object does.
 func dieWithParent(*exec.Cmd) {}
 
-// peakMemory returns 0 on this system, where oncelog cannot compare it with the free memory.
-func (*process) peakMemory() int64 { return 0 }
+// PeakMemory returns 0 on this system, where oncelog cannot compare it with the free memory.
+func (*Process) PeakMemory() int64 { return 0 }

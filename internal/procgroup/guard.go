@@ -1,12 +1,10 @@
-package try
+package procgroup
 
 import (
 	"fmt"
 	"io"
 	"os/exec"
 	"sync"
-
-	"github.com/oncelog/oncelog/internal/procgroup"
 )
 
 // guardScript reads process group IDs from stdin, and kills those groups when stdin closes. That happens when oncelog
@@ -21,18 +19,19 @@ while read -r what group; do
 done
 for one in $all; do kill -s KILL -- "-$one"; done 2>/dev/null`
 
-// A guard is a shell process that outlives oncelog and kills the programs that oncelog leaves behind. Without a shell
-// there is none; a nil guard does nothing.
-type guard struct {
+// A Guard is a shell process that outlives oncelog and kills the programs that oncelog leaves behind. Without a shell
+// there is none; a nil Guard only starts programs.
+type Guard struct {
 	mu    sync.Mutex
 	stdin io.WriteCloser
 	cmd   *exec.Cmd
-	group *procgroup.Group
+	group *Group
 }
 
-func startGuard() *guard {
+// StartGuard starts a Guard, which the caller must close.
+func StartGuard() *Guard {
 	shell, err := exec.LookPath("sh")
-	if err != nil || !procgroup.HasSignals { // Windows kills the programs itself
+	if err != nil || !HasSignals { // Windows kills the programs itself
 		return nil
 	}
 	cmd := exec.Command(shell, "-c", guardScript)
@@ -40,17 +39,17 @@ func startGuard() *guard {
 	if err != nil {
 		return nil
 	}
-	group, err := procgroup.Start(cmd) // so that a signal to the group of oncelog does not reach it
+	group, err := Start(cmd) // so that a signal to the group of oncelog does not reach it
 	if err != nil {
 		return nil
 	}
-	return &guard{stdin: stdin, cmd: cmd, group: group}
+	return &Guard{stdin: stdin, cmd: cmd, group: group}
 }
 
-func (g *guard) add(group int)    { g.send("add", group) }
-func (g *guard) remove(group int) { g.send("remove", group) }
+func (g *Guard) add(group int)    { g.send("add", group) }
+func (g *Guard) remove(group int) { g.send("remove", group) }
 
-func (g *guard) send(what string, group int) {
+func (g *Guard) send(what string, group int) {
 	if g == nil {
 		return
 	}
@@ -59,9 +58,9 @@ func (g *guard) send(what string, group int) {
 	_, _ = fmt.Fprintln(g.stdin, what, group) // fails only if the guard was killed
 }
 
-// close ends the guard, the shell process that kills leftover programs if oncelog dies, and waits for it. The guarded
+// Close ends the guard, the shell process that kills leftover programs if oncelog dies, and waits for it. The guarded
 // programs must have ended already.
-func (g *guard) close() {
+func (g *Guard) Close() {
 	if g == nil {
 		return
 	}
