@@ -89,6 +89,8 @@ func (h *Hit) finish(outcome string) {
 	if h.Failed || h.missed {
 		h.rule.failed++
 		h.rule.reason = outcome
+	} else if h.Rule.Crashes() {
+		s.crashLocked(h)
 	}
 	if h.next != nil {
 		h.rule.Lasting++

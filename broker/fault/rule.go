@@ -36,7 +36,7 @@ type Rule struct {
 	By     time.Duration // Clock, SlowDisk
 	At     string        // Delay, Close, Error and faults of brokers: "request" or "response"
 	As     string        // FailDisk: "broken" or "full"
-	Then   string        // Drop, LoseAnswer: "close" the connection, or let it "hang"
+	Then   string        // Drop, LoseAnswer: "close" the connection, let it "hang", or "crash" the service; see Set.Crashes
 	Behind int64         // Reorder: how many requests must overtake it
 	Code   int16         // Error
 
@@ -194,7 +194,7 @@ var keys = [...]key{
 	durationKey("after", func(r *Rule) *time.Duration { return &r.After }),
 	durationKey("by", func(r *Rule) *time.Duration { return &r.By }),
 	choiceKey("at", false, func(r *Rule) *string { return &r.At }, "request", "response"),
-	choiceKey("then", false, func(r *Rule) *string { return &r.Then }, "close", "hang"),
+	choiceKey("then", false, func(r *Rule) *string { return &r.Then }, "close", "hang", "crash"),
 	choiceKey("as", false, func(r *Rule) *string { return &r.As }, "broken", "full"),
 	countKey("behind", false, func(r *Rule) *int64 { return &r.Behind }),
 	{"code", false, "an error code such as NOT_LEADER_OR_FOLLOWER, or its number", (*Rule).setCode, (*Rule).code},

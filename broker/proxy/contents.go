@@ -97,7 +97,7 @@ func (e *exchange) contentOf(hit *fault.Hit) traffic.Content {
 		return content
 	case e.decision.Stage == decision.Delivery, !needsRecords(hit):
 		return traffic.Work
-	case rule.At == "response", rule.Act == fault.Duplicate, rule.Act == fault.LoseAnswer && rule.Then != "hang":
+	case rule.At == "response", rule.Act == fault.Duplicate, rule.Act == fault.LoseAnswer && !rule.Hangs():
 		return 0
 	case key == kmsg.ShareFetch && rule.Act != fault.LoseAnswer:
 		return traffic.UnseenAcquired

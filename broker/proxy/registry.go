@@ -56,7 +56,7 @@ func applyToRegistry(w http.ResponseWriter, r *http.Request, hit *fault.Hit, reg
 	default:
 		hit.Done("the request is lost")
 	}
-	if hit.Rule.Then == "hang" {
+	if hit.Rule.Hangs() {
 		if r.Body != nil {
 			_, _ = io.Copy(io.Discard, r.Body) // net/http notices a disconnect only after the end of the body
 		}

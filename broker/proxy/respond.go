@@ -52,7 +52,7 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
 	hit := e.takeHit()
 	hit.Delivered = event.Dropped
-	if hit.Rule.Then == "hang" {
+	if hit.Rule.Hangs() {
 		hit.Action = cmp.Or(hit.Action, event.Hang)
 		defer s.p.stall(hit)()
 	}
@@ -61,7 +61,7 @@ func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) 
 	} else {
 		hit.Done(outcome)
 	}
-	if hit.Rule.Then == "hang" {
+	if hit.Rule.Hangs() {
 		select {
 		case <-ctx.Done(): // the client gives up, or the proxy closes
 			return context.Cause(ctx)

@@ -288,6 +288,11 @@ func (t *Tracker) pruneLocked() {
 func (t *Tracker) Clear() {
 	t.Progress.forgetOffsets()
 	t.Offsets.Forget()
+	t.ForgetCommits()
+}
+
+// ForgetCommits forgets the unconfirmed commits. A client that was killed does not repeat them.
+func (t *Tracker) ForgetCommits() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.entries, t.offsets, t.staged = nil, nil, 0
