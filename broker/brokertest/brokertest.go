@@ -6,6 +6,7 @@
 //     [Cluster.Fault] also kills, pauses and isolates brokers, and breaks their disks.
 //   - [Server.Send], [Server.WaitUntilIdle] and [Server.Records] are the steps of a test without
 //     sleeps. A [Cluster] has them too.
+//   - [Server.Run] starts a service, and [Server.EachFault] takes it through each fault that its requests allow.
 //   - [Server.Clear], [Server.Reset] and [Server.ResetTo] let several tests use one broker.
 //
 // If a test fails, its log shows which records were lost, duplicated or rejected, and why; see [Server.Explain].

@@ -144,6 +144,9 @@ func (f *failures) log(t testing.TB, since time.Time, overlapped bool) {
 	if s == nil || s.closed.Load() || s.Events() == nil {
 		return
 	}
+	if h := s.faults.harness.Load(); h != nil && h.HasReported(since) {
+		return
+	}
 	q := explain.WithNamed(explain.Query{Since: since}, &f.named)
 	q.Events = func(context.Context) ([]event.Event, []string, error) { return s.clientEvents(), nil, nil }
 	summary, err := explain.SummarizeRing(context.Background(), s.reach(), s.Events(), q)

@@ -20,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/internal/strictmode/unready"
 	"github.com/oncelog/oncelog/protocol/memnet"
 	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/service"
 )
 
 // faultTime bounds how long it may take to start or to end a fault.
@@ -95,6 +96,8 @@ type faults struct {
 	reads  await.Reads
 	steps  await.Journal
 
+	harness atomic.Pointer[service.Harness] // nil until the first Run or EachFault
+
 	logins   ownLogins
 	failures failures
 }
@@ -108,15 +111,13 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 	case rule.OfRegistry():
 		return "", errors.New("brokertest has no rules for a schema registry: use oncelog dev --faults --schema-registry")
 	case plaintextPort(s.properties) == "":
-		return "", errors.New("faults need PLAINTEXT as the first listener, without TLS or SASL")
+		return "", errNoPlaintext
 	}
 	if err := cmp.Or(f.brokers.Check(rule), rule.CheckForTest()); err != nil {
 		return "", err
 	}
-	if f.proxy.Load() == nil {
-		if err := f.open(ctx, s); err != nil {
-			return "", err
-		}
+	if err := f.prepare(ctx, s); err != nil {
+		return "", err
 	}
 	if id, err = f.rules.Add(rule); err == nil && strictmode.IsOn(s.properties) {
 		err = unready.Skip(ctx, unready.Rule{Match: unready.Match(rule.Match), AtOnce: rule.AtOnce()}, s.reach())
@@ -125,6 +126,19 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 		return id, err
 	}
 	return id, f.rules.Wait(ctx, id, 1)
+}
+
+var errNoPlaintext = errors.New("faults need PLAINTEXT as the first listener, without TLS or SASL")
+
+// prepare makes the requests of clients meet the rules from now on.
+func (f *faults) prepare(ctx context.Context, s *Server) error {
+	switch {
+	case plaintextPort(s.properties) == "":
+		return errNoPlaintext
+	case f.proxy.Load() != nil:
+		return nil
+	}
+	return f.open(ctx, s)
 }
 
 // finish ends the rule id with its test, and returns the verdict of fault.Set.Judge.

@@ -20,7 +20,10 @@ import (
 // It fails early if a group has skipped a record. The properties oncelog.idle.quiet.ms and oncelog.idle.ignore set the quiet
 // period, and the groups and topics that are not part of the work.
 func (s *Server) WaitUntilIdle(ctx context.Context) error {
-	return s.await(func(c *await.Cluster) error { return c.Idle(ctx) })
+	idle := func(ctx context.Context) error {
+		return s.await(func(c *await.Cluster) error { return c.Idle(ctx) })
+	}
+	return s.faults.watch(ctx, await.Watched{Wait: idle, Timeout: await.IdleTimeout, NeedsService: true})
 }
 
 // WaitFor waits until a group has read all committed records that are in the topics now. If a Fault has affected the
@@ -29,20 +32,20 @@ func (s *Server) WaitUntilIdle(ctx context.Context) error {
 // until the group exists. It follows a stream processor through its repartition topics.
 func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) error {
 	s.faults.failures.named.Add(group, topics...)
-	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
+	return s.watch(ctx, func(ctx context.Context, c *await.Cluster) error { return c.Group(ctx, group, topics...) })
 }
 
 // WaitForMembers waits until a group has the given number of members, all partitions are assigned, and the members
 // fetch them. If a member has not fetched after 5 to 12 s, it succeeds, and names the member in the log of the test.
 func (s *Server) WaitForMembers(ctx context.Context, group string, members int) error {
 	s.faults.failures.named.Add(group)
-	return s.await(func(c *await.Cluster) error { return c.Members(ctx, group, members) })
+	return s.watch(ctx, func(ctx context.Context, c *await.Cluster) error { return c.Members(ctx, group, members) })
 }
 
 // WaitForTransaction waits until the newest transaction of a transactional id has ended and no longer blocks readers.
 // It reports whether the transaction was committed.
 func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed bool, err error) {
-	err = s.await(func(c *await.Cluster) (err error) {
+	err = s.watch(ctx, func(ctx context.Context, c *await.Cluster) (err error) {
 		committed, err = c.Transaction(ctx, id)
 		return err
 	})
@@ -56,7 +59,9 @@ func (s *Server) WaitForHit(ctx context.Context, rule string) error {
 }
 
 func (f *faults) awaitHit(ctx context.Context, rule string, events *event.Ring) error {
-	return (&await.Cluster{Faults: &f.rules, Tests: await.Tests{Journal: &f.steps, Events: events}}).Hit(ctx, rule)
+	c := &await.Cluster{Faults: &f.rules, Tests: await.Tests{Journal: &f.steps, Events: events}}
+	hit := func(ctx context.Context) error { return c.Hit(ctx, rule) }
+	return f.watch(ctx, await.Watched{Wait: hit, Timeout: await.DefaultTimeout})
 }
 
 // Records returns the records of a topic that a read_committed consumer gets, sorted by partition
@@ -66,7 +71,7 @@ func (f *faults) awaitHit(ctx context.Context, rule string, events *event.Ring) 
 // While the test has a Fault, it also waits for the connected groups and for the quiet period of WaitUntilIdle.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
 	s.faults.failures.named.Add("", topic)
-	err = s.await(func(c *await.Cluster) (err error) {
+	err = s.watch(ctx, func(ctx context.Context, c *await.Cluster) (err error) {
 		records, err = c.Records(ctx, topic, count)
 		return err
 	})
@@ -104,8 +109,26 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	return nil
 }
 
-func (s *Server) await(wait func(*await.Cluster) error) error {
+// watch runs a wait for the service under test, with the default timeout.
+func (s *Server) watch(ctx context.Context, wait func(context.Context, *await.Cluster) error) error {
+	once := func(ctx context.Context) error {
+		return s.await(func(c *await.Cluster) error { return wait(ctx, c) })
+	}
+	return s.faults.watch(ctx, await.Watched{Wait: once, Timeout: await.DefaultTimeout})
+}
+
+// tests returns what the wait until idle needs to know of the brokers.
+func (s *Server) tests() (await.Tests, error) {
 	settings, err := broker.IdleSettingsOf(s.properties)
+	tests := await.Tests{IdleSettings: settings, Journal: &s.faults.steps, Events: s.Events()}
+	if _, hasOwnEvents := s.properties["oncelog.events"]; hasOwnEvents && s.inCluster {
+		tests.Events = nil // they lack those of the other brokers
+	}
+	return tests, err
+}
+
+func (s *Server) await(wait func(*await.Cluster) error) error {
+	tests, err := s.tests()
 	if err != nil {
 		return err
 	}
@@ -115,10 +138,6 @@ func (s *Server) await(wait func(*await.Cluster) error) error {
 	}
 	defer client.Close()
 	events := func(context.Context) []event.Event { return s.clientEvents() }
-	tests := await.Tests{IdleSettings: settings, Journal: &s.faults.steps, Events: s.Events()}
-	if _, hasOwnEvents := s.properties["oncelog.events"]; hasOwnEvents && s.inCluster {
-		tests.Events = nil // they lack those of the other brokers
-	}
 	return explainDenial(wait(&await.Cluster{
 		Client: client, Note: s.note, Events: events, Faults: &s.faults.rules, Reads: &s.faults.reads, Tests: tests,
 	}))

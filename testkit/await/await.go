@@ -20,6 +20,7 @@
 //	failover.go     follows coordinators and leaders that fail
 //	status.go       the facts for the message of a timeout
 //	account.go      the facts that follow the message of a timeout, from package account
+//	watched.go      a wait for a service that run has started; sessions.go has the members of all groups for that
 //	handler.go      serves all of this by HTTP
 //
 // docs/reference/waits.md states the guarantees. These grace periods decide when a wait ends without one:

@@ -41,6 +41,8 @@ const (
 // IdlePath is the path of the wait until idle.
 const IdlePath = "/api/wait/idle"
 
+const unreadPath = "/api/wait/unread"
+
 // Ended is the response of /api/wait/transaction.
 type Ended struct {
 	Committed bool `json:"committed"` // false if it was aborted
@@ -51,6 +53,8 @@ type Config struct {
 	Reach  []kgo.Opt // the options for connecting to them
 	Faults *fault.Set
 	Tests
+	// Watch runs each wait for the service under test, as service.Harness.Watch does.
+	Watch func(context.Context, Watched) error
 }
 
 // A handler serves the paths below /api/wait.
@@ -79,6 +83,9 @@ type handler struct {
 // of Cluster.Note.
 func Handler(config Config) http.Handler {
 	h := &handler{Config: config, slots: make(chan struct{}, maxWaits)}
+	if h.Watch == nil {
+		h.Watch = unwatched
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+IdlePath, h.serve(waitUntilIdle))
 	mux.HandleFunc("GET /api/wait/group", h.serve(waitForGroup))
@@ -103,7 +110,7 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 			Faults: h.Faults,
 			Reads:  &h.reads,
 			Tests:  h.Tests,
-			Events: h.allEvents,
+			Events: h.AllEvents,
 			Note:   func(text string) { notes.Add(w.Header(), text) },
 			reserve: func(bytes int64) error {
 				more := bytes - held
@@ -134,13 +141,6 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 		}
 		_ = json.NewEncoder(w).Encode(response) // the client has gone if this fails
 	}
-}
-
-func (h *handler) allEvents(ctx context.Context) []event.Event {
-	if h.CatchUp != nil {
-		h.CatchUp(ctx)
-	}
-	return h.Events.Kept()
 }
 
 // noteRuleSets gives a note for each subject whose rule set the schema registry has dropped since the last call.
@@ -245,10 +245,19 @@ func (h *handler) wait(r *http.Request, c *Cluster, wait func(context.Context, *
 		return nil, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
-	defer cancel()
 	c.Client = client
-	return wait(ctx, c, r)
+	var response any
+	w := Watched{Timeout: timeout, NeedsService: r.URL.Path == IdlePath}
+	w.Wait = func(ctx context.Context) (err error) {
+		response, err = wait(ctx, c, r)
+		return err
+	}
+	if r.URL.Path == unreadPath { // it follows the test, when the service may have ended
+		err = unwatched(r.Context(), w)
+	} else {
+		err = h.Watch(r.Context(), w)
+	}
+	return response, err
 }
 
 func waitUntilIdle(ctx context.Context, c *Cluster, _ *http.Request) (any, error) {

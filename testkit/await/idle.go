@@ -39,6 +39,14 @@ type Tests struct {
 	CatchUp func(context.Context)
 }
 
+// AllEvents returns the events of all brokers, oldest first.
+func (t *Tests) AllEvents(ctx context.Context) []event.Event {
+	if t.CatchUp != nil {
+		t.CatchUp(ctx)
+	}
+	return t.Events.Kept()
+}
+
 func (t *Tests) hasHistory() bool { return t.Journal != nil && t.Events != nil }
 
 var (

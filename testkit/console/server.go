@@ -74,6 +74,8 @@ type Config struct {
 	Registry func(ctx context.Context, path string, into any) error
 	// Wait serves the paths below /api/wait. If it is nil, they are unavailable.
 	Wait http.Handler
+	// Service serves /api/services, /api/rounds and the paths below them. If it is nil, they are unavailable.
+	Service http.Handler
 	// Reset serves /api/reset. If it is nil, the brokers cannot be reset.
 	Reset http.Handler
 	// Clear serves /api/clear. If it is nil, the topics cannot be cleared.
@@ -172,6 +174,9 @@ func New(cfg Config) *Server {
 	s.mux.Handle("/api/why", orNone(cfg.Why, "nothing is explained here"))
 	s.mux.Handle("GET /api/problems", orNone(cfg.Problems, "problems cannot be listed here: this console gets no events from the brokers"))
 	s.mux.Handle("/api/wait/", orNone(cfg.Wait, "nobody can wait for anything here"))
+	for _, path := range []string{"/api/services", "/api/services/", "/api/rounds", "/api/rounds/"} {
+		s.mux.Handle(path, orNone(cfg.Service, noService))
+	}
 	s.mux.Handle("/api/cluster", orNone(cfg.Commands, noCommands))
 	s.mux.Handle("/api/reset", orNone(s.withNewProducers(cfg.Reset), noReset))
 	s.mux.Handle("/api/clear", orNone(cfg.Clear, noClear))
@@ -191,6 +196,8 @@ const noReset = "a reset is not allowed here, because it deletes all topics: use
 
 const noClear = "a clear is not allowed here, because it deletes the records of all topics: " +
 	"use a broker of oncelog dev, or start the broker with --set oncelog.reset.enable=true"
+
+const noService = "run and each_fault need a broker of oncelog dev, or one with --set oncelog.reset.enable=true"
 
 const noSend = "records cannot be sent here: use a broker of oncelog dev, or start the broker with --set oncelog.reset.enable=true"
 

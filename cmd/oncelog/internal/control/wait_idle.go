@@ -15,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/internal/notes"
 	"github.com/oncelog/oncelog/internal/phrase"
 	"github.com/oncelog/oncelog/testkit/await"
+	"github.com/oncelog/oncelog/testkit/service"
 )
 
 // responseTime is how long after its timeout the console may take to respond to a wait.
@@ -75,11 +76,23 @@ func findConsole(ctx context.Context, a *cli.App, consoles *cli.EventFlags) (pag
 
 // requestIdle lets a console wait, because only that knows the steps of the test.
 func requestIdle(ctx context.Context, a *cli.App, page cli.Page, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout+responseTime)
-	defer cancel()
+	if !hasService(ctx, page) { // the starts of a service prolong the wait
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout+responseTime)
+		defer cancel()
+	}
 	header, err := page.Call(ctx, http.MethodGet, await.IdlePath+"?timeout="+url.QueryEscape(timeout.String()))
 	for _, note := range header.Values(notes.Header) {
 		fmt.Fprintln(a.Err, "note: "+phrase.Printable(note))
 	}
 	return err
+}
+
+// hasService reports whether oncelog run has started a service for this console. If the console fails, the wait itself says so.
+func hasService(ctx context.Context, page cli.Page) bool {
+	ctx, cancel := context.WithTimeout(ctx, responseTime)
+	defer cancel()
+	var services []service.Status
+	err := page.Get(ctx, "/api/services", &services)
+	return err == nil && len(services) > 0
 }

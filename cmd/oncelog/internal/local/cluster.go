@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
@@ -50,6 +51,8 @@ type Cluster struct {
 	Base fixture.Base
 	// Loads reports whether StartFrom will load a fixture at the start.
 	Loads bool
+	// RegistryURL is set once the schema registry listens.
+	RegistryURL atomic.Pointer[string]
 
 	getSchemas func(ctx context.Context, path string, into any) error // queries the registry for the page; nil without one
 

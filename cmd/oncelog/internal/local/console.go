@@ -21,6 +21,7 @@ import (
 	"github.com/oncelog/oncelog/internal/ownclient"
 	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/service"
 )
 
 // Console creates the server of the cluster's web console; it does not connect yet. config supplies the software name
@@ -35,8 +36,13 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Brokers = c.consoleNodes
-	config.Wait = c.waitHandler()
+	var harness *service.Harness
+	config.Wait, harness = c.waitHandler()
 	console.AttachExplanations(&config)
+	if harness != nil && c.Events != nil && c.Resets {
+		config.Service = harness.Handler(c.addresses, c.proxy != nil)
+		config.Problems = harness.WithoutReported(config.Problems)
+	}
 	if c.IsStrict() {
 		console.AttachStrict(&config)
 	}
@@ -74,16 +80,22 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	return console.New(config)
 }
 
-// waitHandler returns the handler for the paths below /api/wait.
-func (c *Cluster) waitHandler() http.Handler {
+// waitHandler returns the handler for the paths below /api/wait, and the Harness that watches them. That is nil after an error.
+func (c *Cluster) waitHandler() (http.Handler, *service.Harness) {
 	settings, err := broker.IdleSettingsOf(c.Nodes[0].Properties)
 	if err != nil { // the broker does not start either
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		})
+		}), nil
 	}
 	tests := await.Tests{IdleSettings: settings, Journal: &c.steps, Events: c.Events, Brokers: len(c.Nodes), CatchUp: c.catchUp}
-	return await.Handler(await.Config{Reach: c.clientOptions(), Faults: &c.rules, Tests: tests})
+	harness := service.New(service.Config{Reach: c.clientOptions, Faults: &c.rules, Tests: tests})
+	return await.Handler(await.Config{Reach: c.clientOptions(), Faults: &c.rules, Tests: tests, Watch: harness.Watch}), harness
+}
+
+// addresses returns where a service on this machine finds the brokers and the schema registry.
+func (c *Cluster) addresses() service.Addresses {
+	return service.Addresses{Bootstrap: strings.Join(c.Bootstrap(), ","), Registry: *cmp.Or(c.RegistryURL.Load(), new(""))}
 }
 
 // consoleNodes returns the brokers as the console shows them.

@@ -24,6 +24,7 @@ import (
 	"github.com/oncelog/oncelog/testkit/console"
 	"github.com/oncelog/oncelog/testkit/explain"
 	"github.com/oncelog/oncelog/testkit/fixture"
+	"github.com/oncelog/oncelog/testkit/service"
 )
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
@@ -64,6 +65,16 @@ var operations = []operation{
 	{"GET /api/wait/hit", "Waits until the active fault rule with this text has hit.", "rule* timeout", nil, nil, "", ""},
 	{"GET /api/wait/transaction", "Waits until the newest transaction of a transactional id has ended.",
 		"id* timeout", nil, await.Ended{}, "", ""},
+	{"POST /api/rounds", "Begins to take the service through each fault, and returns the first step of the test.",
+		"", service.Options{}, service.Instruction{}, "", ""},
+	{"POST /api/rounds/{id}", "Takes the result of the test's last step, waits for the service, and returns the next step.",
+		"", service.Outcome{}, service.Instruction{}, "", ""},
+	{"DELETE /api/rounds/{id}", "Ends the rounds early, and removes their fault rules.", "", nil, nil, "/api/rounds/none", ""},
+	{"GET /api/services", "Lists the services that oncelog run has started.", "", nil, []service.Status{}, "/api/services", ""},
+	{"POST /api/services", "For oncelog run: announces a service, and returns the orders for it, one on each line.",
+		"", service.NewProgram{}, "application/jsonl", "", ""},
+	{"PUT /api/services/{id}", "For oncelog run: reports a start, an exit or new output.", "", service.Status{}, nil, "", ""},
+	{"DELETE /api/services/{id}", "For oncelog run: reports the end of the service.", "", nil, nil, "", ""},
 	{"GET /api/clock", "Says how far the clock of the brokers is ahead.", "", nil, local.Clock{}, "/api/clock", ""},
 	{"POST /api/clock", "Lets a time go by at once.", "", local.ClockMove{}, local.Clock{}, "/api/clock", `{"by": "1h"}`},
 	{"POST /api/topics", "Creates a topic, unless it exists.", "", console.NewTopic{}, nil,

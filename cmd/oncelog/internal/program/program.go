@@ -5,7 +5,7 @@
 //	records   produce, consume, find and save
 //	logdump   log
 //	serve     serve, dev, console, proxy and health
-//	control   wait, clear, reset, clock, fault and monitor
+//	control   run, wait, clear, reset, clock, fault and monitor
 //	check     conformance, verify and bench
 //	trydemo   try and demo
 //	scripts   Kafka's scripts and cub, for the container image
@@ -125,7 +125,8 @@ func RootCommand(a *cli.App) *cobra.Command {
 			trydemo.TryCommand(a), trydemo.DemoCommand(a), check.ConformanceCommand(a),
 		}},
 		{"Test your program:", []*cobra.Command{
-			control.WaitCommand(a), records.SaveCommand(a), control.ClearCommand(a), control.ResetCommand(a), control.ClockCommand(a),
+			control.RunCommand(a), control.WaitCommand(a),
+			records.SaveCommand(a), control.ClearCommand(a), control.ResetCommand(a), control.ClockCommand(a),
 		}},
 		{"Write, read and look inside:", []*cobra.Command{
 			admin.TopicCommand(a), records.ProduceCommand(a), records.ConsumeCommand(a), records.FindCommand(a),

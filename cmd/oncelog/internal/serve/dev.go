@@ -115,7 +115,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 		Example: "  oncelog dev --topic orders:3 --topic users\n  oncelog dev --topic orders:3 --schema orders-value=order.avsc\n  oncelog dev --fixture shop.jsonl\n  oncelog dev --brokers 3 --faults\n  oncelog dev --brokers 3 --processes\n  oncelog dev --brokers 3 --racks a,b,c\n  oncelog dev --port 0 --headless -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if ownSession {
-				newSession()
+				NewSession()
 			}
 			portGiven := cmd.Flags().Changed("port")
 			if portGiven && !cmd.Flags().Changed("console-port") {
@@ -127,7 +127,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 			}
 			ctx := cmd.Context()
 			if f.tethered {
-				ctx, _ = cancelAtEOF(ctx, a)
+				ctx, _ = CancelAtEOF(ctx, a)
 			}
 			return interruptedStart(ctx, dev(ctx, a, &f, portGiven))
 		},

@@ -50,6 +50,7 @@ func (s *localBrokers) serveRegistry(f *brokerFlags, secure *tls.Config, login b
 		s.registry = "https" + strings.TrimPrefix(s.registry, "http")
 		l = tls.NewListener(l, secure)
 	}
+	s.cluster.RegistryURL.Store(new(s.registry))
 	s.servers = append(s.servers, &server{address: address, listener: l, stop: serveOn(s.app, l, handler)})
 	if err := s.record(cli.PageRecord{Addresses: s.cluster.Bootstrap(), Registry: s.registry}); err != nil {
 		s.logger.Info("oncelog consume needs --schema-registry", "error", err)

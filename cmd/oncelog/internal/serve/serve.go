@@ -241,7 +241,7 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 	}
 	var parent processes.Parent
 	if f.tethered {
-		ctx, parent = cancelAtEOF(ctx, a)
+		ctx, parent = CancelAtEOF(ctx, a)
 	}
 	setMemoryDefaults(properties)
 	reapOrphans()
@@ -294,8 +294,8 @@ func serve(ctx context.Context, a *cli.App, f *serveFlags) error {
 // --processes uses it too.
 const untilEOF = "until-eof"
 
-// cancelAtEOF returns a context that is canceled when standard input ends, and the program that writes to it.
-func cancelAtEOF(ctx context.Context, a *cli.App) (context.Context, processes.Parent) {
+// CancelAtEOF returns a context that is canceled when standard input ends, and the program that writes to it.
+func CancelAtEOF(ctx context.Context, a *cli.App) (context.Context, processes.Parent) {
 	// A parent that has died no longer reads the log either. SIGPIPE would end this process before it has deleted its data.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, cancel := context.WithCancel(ctx)

@@ -2,5 +2,5 @@
 
 package serve
 
-// newSession does nothing: on Windows, Java gives a child process its own console, which Ctrl-C does not reach.
-func newSession() {}
+// NewSession does nothing: on Windows, Java gives a child process its own console, which Ctrl-C does not reach.
+func NewSession() {}
