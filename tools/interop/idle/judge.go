@@ -129,12 +129,8 @@ func (h history) endedInSilence() bool {
 // workLeft returns why the service has not finished at the end of h, or "" if it has.
 func (h history) workLeft() string {
 	for _, order := range h.owed() {
-		name := fmt.Sprintf("offset %d of %s-%d", order.offset, inputTopic, order.partition)
-		if !slices.Contains(h.service.received, order) {
-			return "the service has not received " + name
-		}
 		if h.logs.offsets[order.partition] <= order.offset {
-			return "the service has not committed " + name
+			return fmt.Sprintf("the service has not committed offset %d of %s-%d", order.offset, inputTopic, order.partition)
 		}
 	}
 	for partition, isOpen := range h.logs.open {

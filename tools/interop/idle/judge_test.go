@@ -58,7 +58,8 @@ func TestJudge(t *testing.T) {
 		{"long work was over", changes{lateWrite, func(h *history) { h.service.work[0] = span{at(-1), at(2)} }}, wrong, "late"},
 		{"long work had not begun", changes{lateWrite, func(h *history) { h.service.work[0] = span{at(3.5), at(7)} }}, wrong, "late"},
 
-		{"an order never arrives", changes{func(h *history) { h.service.received = nil }}, wrong, "has not received offset 0"},
+		{"an order never arrives", changes{func(h *history) { h.logs.orders = []place{{1, 0}} }}, wrong, "offset 0 of orders-1"},
+		{"the library commits an order, and loses it", changes{func(h *history) { h.service.received = nil }}, passed, ""},
 		{"an order is never committed", changes{getsAborted}, wrong, "has not committed offset 1"},
 		{"a transaction stays open", changes{func(h *history) { h.logs.open[0] = true }}, wrong, "a transaction is open"},
 		{"a write never ends", changes{stillWorks}, wrong, "still waits"},
