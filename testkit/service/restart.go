@@ -348,7 +348,7 @@ func (h *Harness) hasWorkedAfter(ctx context.Context, after uint64) bool {
 		if e.N <= after || isOfTest(e) || scope.Ignores(e.Group) {
 			continue
 		}
-		hasJoined := e.Kind == event.Group && e.Member != "" && e.Action == ""
+		hasJoined := e.Kind == event.Group && e.State == progress.Stable && e.Action == ""
 		hasStored := (e.Kind == event.Append || e.Kind == event.Commit) && scope.HasTopic(e.Topic)
 		if hasJoined || hasStored {
 			return true
