@@ -2,6 +2,7 @@ package io.github.oncelog;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
+import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.net.http.HttpTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** Requests to the broker's HTTP API, which docs/reference/api.md describes. */
 final class Api {
@@ -24,6 +26,7 @@ final class Api {
     private static final Duration UNRESPONSIVE_TIMEOUT = Duration.ofSeconds(1);
 
     private final URI console;
+    private final AtomicInteger services = new AtomicInteger();
     private HttpClient client;
 
     /** Whether the latest request has timed out. */
@@ -36,12 +39,36 @@ final class Api {
     /** Waits for the condition that a path and a query of names and values describe, and returns the response. */
     JsonElement await(Duration timeout, String path, String... query) throws IOException, InterruptedException {
         String target = target(path, query) + (query.length == 0 ? "?" : "&") + "timeout=" + timeout.toMillis() + "ms";
-        String body = body(send(request(target).timeout(TIMEOUT.plus(timeout.abs())).GET())); // the broker ends the wait first
+        HttpRequest.Builder request = unlimitedRequest(target).GET();
+        if (services.get() == 0) { // The broker prolongs a wait by each start of a service.
+            request.timeout(TIMEOUT.plus(timeout.abs())); // the broker ends the wait first
+        }
+        String body = body(send(request));
         return body.isEmpty() ? JsonNull.INSTANCE : JsonParser.parseString(body);
     }
 
     void post(String path, HttpRequest.BodyPublisher body) throws IOException, InterruptedException {
         body(send(request(path).POST(body)));
+    }
+
+    /** Returns the console's URL without its token, which {@code oncelog} finds by itself, and must not be in the process list. */
+    String address() {
+        return console.resolve("/").toString();
+    }
+
+    /** Changes the number of the services that run. */
+    void countServices(int change) {
+        services.addAndGet(change);
+    }
+
+    /** Begins the rounds of eachFault or continues them, and returns the next instruction. */
+    JsonObject nextInstruction(String path, JsonObject body) throws IOException, InterruptedException {
+        var json = HttpRequest.BodyPublishers.ofString(body.toString());
+        return JsonParser.parseString(body(send(unlimitedRequest(path).POST(json)))).getAsJsonObject();
+    }
+
+    void endRounds(String id) throws IOException, InterruptedException {
+        body(send(cleanUpRequest("/api/rounds/" + id).DELETE()));
     }
 
     /** Adds a fault rule, and returns its id. */
@@ -107,7 +134,11 @@ final class Api {
     }
 
     private HttpRequest.Builder request(String target) {
-        HttpRequest.Builder request = HttpRequest.newBuilder(console.resolve(target)).timeout(TIMEOUT);
+        return unlimitedRequest(target).timeout(TIMEOUT);
+    }
+
+    private HttpRequest.Builder unlimitedRequest(String target) {
+        HttpRequest.Builder request = HttpRequest.newBuilder(console.resolve(target));
         String query = console.getQuery(); // a broker with logins, TLS or permissions prints a token
         if (query != null && query.startsWith("token=")) {
             request.header("Authorization", "Bearer " + query.substring("token=".length()));

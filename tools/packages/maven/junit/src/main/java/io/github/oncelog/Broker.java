@@ -105,6 +105,63 @@ public final class Broker {
     }
 
     /**
+     * Starts the service under test in a new JVM, with the test's own class path. See {@link #run(Command)}.
+     *
+     * @param main a class with a main method
+     */
+    public void run(Class<?> main, String... arguments) throws IOException {
+        run(Command.of(main, arguments));
+    }
+
+    /** Starts the service under test from a program and its arguments. See {@link #run(Command)}. */
+    public void run(String... command) throws IOException {
+        run(Command.of(command));
+    }
+
+    /**
+     * Starts the service under test. It gets the broker's address in {@code KAFKA_BOOTSTRAP_SERVERS}, and in the variables that Spring
+     * and Quarkus read. Its output goes to standard error. It ends with its children when the test's body ends, or the JVM is killed.
+     * A service from {@code @BeforeAll} ends with the class.
+     *
+     * <p>Each wait allows 300 s for a start of the service, and fails at once if the service has ended. A rule such as
+     * {@code lose-response api=Produce topic=receipts then=crash} kills the service, and starts it again.
+     *
+     * @throws IOException if the program cannot be started
+     * @throws IllegalStateException if the service would belong to no test, as in a constructor or in {@code @AfterEach}
+     */
+    public void run(Command command) throws IOException {
+        ServiceProcess started = FaultScope.current().run(api(), command);
+        process.beforeStop(started::end);
+    }
+
+    /** What a test does in each round of {@link #eachFault}. */
+    @FunctionalInterface
+    public interface Step {
+        /** Does the step for the round with this number, which begins at 0. */
+        void run(int round) throws Exception;
+    }
+
+    /**
+     * Takes the service through each fault that its own requests allow: lost responses, rejected writes, redeliveries and, if
+     * {@link #run(Command)} has started it, a crash on each side of each write and commit. Each round calls {@code send}, waits until
+     * idle, and calls {@code check}. The variable {@code ONCELOG_FAULT} selects a single fault.
+     *
+     * @param send sends the input of one round with {@link #send(String, String...)}
+     * @param check asserts the results of all rounds so far, and is repeated for up to 40 s while it throws. Java discards the value
+     *     of a lambda such as {@code n -> a.equals(b)}, so use an assertion
+     * @param skip the names of faults to leave out, as the report gives them
+     * @throws AssertionError with a report, at the first fault that the service does not survive, or if no fault was caused
+     */
+    public void eachFault(Step send, Step check, String... skip) throws IOException, InterruptedException {
+        Rounds rounds = FaultScope.current().rounds(api());
+        try {
+            rounds.play(send, check, List.of(skip));
+        } finally {
+            rounds.end();
+        }
+    }
+
+    /**
      * Injects a fault, such as {@code lose-response api=Produce topic=receipts}.
      * The manual describes <a href="https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md">the rules</a>.
      *

@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The fault rules and the reads of one running test or test class. */
+/** The fault rules, the services and the reads of one running test or test class. */
 final class FaultScope {
     /** The scopes that have begun and not ended, oldest first. */
     private static final List<FaultScope> OPEN = new ArrayList<>();
@@ -17,6 +17,7 @@ final class FaultScope {
     private final Thread thread = Thread.currentThread();
     private final List<FaultRule> rules = new ArrayList<>();
     private final List<FaultRule> endedEarly = new ArrayList<>();
+    private final List<Runnable> endings = new ArrayList<>(); // of the services and the rounds
     private final List<TopicRead> reads = new ArrayList<>();
     private boolean ended;
     private boolean betweenInvocations;
@@ -46,10 +47,10 @@ final class FaultScope {
         }
         List<FaultScope> innermost = open.stream().filter(scope -> open.stream().noneMatch(scope::contains)).toList();
         if (innermost.isEmpty()) {
-            throw new IllegalStateException("no test with @Oncelog is running, so the rule would never end; put it on the test class");
+            throw new IllegalStateException("no test with @Oncelog is running, so this would never end; put @Oncelog on the test class");
         }
         if (innermost.size() > 1) {
-            throw new IllegalStateException("several tests are running; call this method in the thread of the test that the rule belongs to");
+            throw new IllegalStateException("several tests are running; call this method in the thread of the test that it belongs to");
         }
         return innermost.getFirst();
     }
@@ -114,23 +115,44 @@ final class FaultScope {
     }
 
     synchronized FaultRule add(Api api, String rule) throws IOException, InterruptedException {
-        if (id.equals(CONSTRUCTOR)) {
-            throw new IllegalStateException("fault() cannot be called in a constructor; call it in the test, @BeforeEach or @BeforeAll");
-        }
-        if (betweenInvocations) { // The oldest supported JUnit has no callback for the end of an invocation.
-            throw new IllegalStateException("fault() cannot be called before or after an invocation of a parameterized class, "
-                    + "because the rule would last into the next one; call it in the test or in @BeforeEach");
-        }
-        if (ended) {
-            throw new IllegalStateException("a fault ends with the body of its test, so call fault() in the test or in @BeforeEach");
-        }
+        requireOpen("fault()", "rule");
         FaultRule added = new FaultRule(api, rule);
         rules.add(added);
         return added;
     }
 
+    synchronized ServiceProcess run(Api api, Command command) throws IOException {
+        requireOpen("run()", "service");
+        ServiceProcess started = new ServiceProcess(api, command);
+        endings.add(started::end);
+        return started;
+    }
+
+    /** Returns rounds that end with this scope, even if a timeout leaves the thread of the test behind. */
+    synchronized Rounds rounds(Api api) {
+        requireOpen("eachFault()", "rule");
+        Rounds rounds = new Rounds(api);
+        endings.add(rounds::end);
+        return rounds;
+    }
+
+    /** Throws unless this scope would end the thing that a method adds. */
+    private void requireOpen(String method, String thing) {
+        if (id.equals(CONSTRUCTOR)) {
+            throw new IllegalStateException(method + " cannot be called in a constructor; call it in the test, @BeforeEach or @BeforeAll");
+        }
+        if (betweenInvocations) { // The oldest supported JUnit has no callback for the end of an invocation.
+            throw new IllegalStateException(method + " cannot be called before or after an invocation of a parameterized class, "
+                    + "because the " + thing + " would last into the next one; call it in the test or in @BeforeEach");
+        }
+        if (ended) {
+            throw new IllegalStateException(
+                    "a " + thing + " ends with the body of its test, so call " + method + " in the test or in @BeforeEach");
+        }
+    }
+
     /**
-     * Ends all rules, even if one of them fails, and refuses further ones.
+     * Ends all rules and then all services, even if a rule fails, and refuses further ones.
      *
      * @param mustHappen whether a fault that never happened is an AssertionError
      */
@@ -140,10 +162,11 @@ final class FaultScope {
         rules.clear();
         endedEarly.clear();
         all.forEach(FaultRule::end);
+        endings.reversed().forEach(Runnable::run);
         check(all, mustHappen);
     }
 
-    /** Ends this scope. It is like {@link #endBody} for the rules that are left, and checks the reads. */
+    /** Ends this scope. It is like {@link #endBody} for the rules and services that are left, and checks the reads. */
     synchronized void end(boolean mustHappen) {
         synchronized (OPEN) {
             OPEN.remove(this);

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 import org.opentest4j.TestAbortedException;
 
-/** Starts and injects the brokers of {@link Oncelog}, and ends the fault rules of each test. */
+/** Starts and injects the brokers of {@link Oncelog}, and ends the fault rules and the services of each test. */
 final class OncelogExtension implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterTestExecutionCallback,
         AfterEachCallback, InvocationInterceptor, ParameterResolver {
     private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(OncelogExtension.class);

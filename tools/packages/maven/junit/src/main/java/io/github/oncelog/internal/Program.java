@@ -11,8 +11,8 @@ import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The program {@code oncelog} that all brokers of this JVM start from. */
-final class Program {
+/** The program {@code oncelog} that all brokers and services of this JVM start from. This class can change in any release. */
+public final class Program {
     private static final Pattern COPY = Pattern.compile("oncelog-jvm-(\\d{1,18})-\\d+(\\.exe)?");
     private static final String RESOURCES = "/io/github/oncelog/";
     private static final Duration VERSION_TIMEOUT = Duration.ofSeconds(30); // A virus scanner can delay the first start.
@@ -21,7 +21,7 @@ final class Program {
     private Program() {}
 
     /** Returns the path of the program for this platform. The first call copies it out of the jar, or else finds it in PATH. */
-    static synchronized Path path() throws IOException {
+    public static synchronized Path path() throws IOException {
         if (program == null || !Files.exists(program)) {
             program = locate(Platform.of(System.getProperty("os.name"), System.getProperty("os.arch")));
         }
