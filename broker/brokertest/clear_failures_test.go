@@ -86,11 +86,11 @@ func TestFailuresAfterAClear(t *testing.T) {
 		s.expect("were deleted before it read them")
 	})
 	onSharedBroker(t, "a retry follows the clear of its original", func(s *sharedBroker) {
-		s.Fault(s.t, "lose-response api=Produce topic=orders")
+		const rule = "lose-response api=Produce topic=orders"
+		s.Fault(s.t, rule)
 		producer := s.client(kgo.DisableIdempotentWrite(), kgo.RetryBackoffFn(func(int) time.Duration { return 3 * time.Second }))
 		producer.Produce(s.t.Context(), &kgo.Record{Topic: "orders"}, nil)
-		_, err := s.Records(s.t.Context(), "orders", 1)
-		s.must(err)
+		s.must(s.WaitForHit(s.t.Context(), rule))
 		s.clear()
 		s.must(producer.Flush(s.t.Context()))
 		s.expect("Duplicated or lost records may have been missed")
