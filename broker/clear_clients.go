@@ -60,6 +60,7 @@ type groupPosition struct {
 	Running bool             `json:"running,omitempty"` // that application is not known to be closed
 	Claimed []namedPartition `json:"claimed,omitempty"` // by its connected members; the index can be fetching.AnyIndex
 	Offsets []groupOffset    `json:"offsets,omitempty"` // only if it has claims
+	Gone    map[string]bool  `json:"gone,omitempty"`    // the client ids of its members, if none of them is connected to the coordinator
 }
 
 // A groupOffset is the first offset of a partition that a group has not committed or acknowledged.
@@ -102,6 +103,7 @@ func (b *core) fillGroupPosition(ctx context.Context, g *groupPosition) error {
 	if err := b.fillApplication(ctx, g, claims); err != nil {
 		return err
 	}
+	g.Gone = goneClients(claims)
 	for _, claim := range claims {
 		if claim.Gone && !g.Running { // it has ended without leaving, in this test or in an earlier one
 			continue
@@ -119,6 +121,18 @@ func (b *core) fillGroupPosition(ctx context.Context, g *groupPosition) error {
 		g.Offsets, err = b.committedOffsets(ctx, g.Group)
 	}
 	return err
+}
+
+// goneClients returns the client ids of the members, or nil if one of them is connected.
+func goneClients(members []fetching.Claim) map[string]bool {
+	clients := map[string]bool{}
+	for _, m := range members {
+		if !m.Gone {
+			return nil
+		}
+		clients[m.Client] = true
+	}
+	return clients
 }
 
 // committedOffsets returns all committed offsets of a group that this broker coordinates.

@@ -29,11 +29,13 @@ func (b *core) Reset(ctx context.Context) error {
 	began := time.Now()
 	b.notifyPeers(ctx, peerBeginReset, "a reset", struct{}{})
 	b.beginReset(ctx)
+	abandoned := b.abandonedGroups(ctx)
 	if err := b.metadata.Reset(ctx); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
 	e := event.Of(event.Broker)
 	e.State, e.Took = "reset", time.Since(began)
+	e.Abandoned = abandoned
 	b.events.Add(&e)
 	offset := b.image().Offset
 	if err := b.topics.wait(ctx, func(s *topicSet) bool { return s.image.Offset >= offset }); err != nil {

@@ -72,7 +72,7 @@ const (
 	Leader
 	// Broker: a broker's own state changed: State ("started", "stopped", "paused"...), Reason.
 	// "killed" follows the broker's last event; its Took, if set, is the time since the kill began.
-	// State is "clock" if it has moved the clock of the cluster, and "reset", with Took, if it has reset the cluster.
+	// State is "clock" if it has moved the clock of the cluster, and "reset", with Took and Abandoned, if it has reset the cluster.
 	// It is "cleared", with Topic, Partition and Offset to LastOffset, if it has deleted these records in a clear. One event
 	// with "clear" and Took follows those of all partitions. It is "deleted", with Topic, if it has deleted that topic.
 	Broker
@@ -235,6 +235,9 @@ type Event struct {
 	Digests string `json:"digests"`
 	// DigestsWithoutHeaders is like Digests, for only the keys and values. It leaves out the batches that have no headers.
 	DigestsWithoutHeaders string `json:"digests_without_headers"`
+
+	// Abandoned has the groups whose members had all ended their connections before a reset, with spaces between them. It can lack some.
+	Abandoned string `json:"abandoned"`
 
 	From   string `json:"from"` // previous state, by Kafka's name
 	State  string `json:"state"`

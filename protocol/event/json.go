@@ -69,6 +69,7 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	w.text("served", e.Served)
 	w.text("digests", e.Digests)
 	w.text("digests_without_headers", e.DigestsWithoutHeaders)
+	w.text("abandoned", e.Abandoned)
 	w.text("from", e.From)
 	w.text("state", e.State)
 	w.text("reason", e.Reason)

@@ -80,6 +80,7 @@
  * @property {string} [served]
  * @property {string} [digests]
  * @property {string} [digests_without_headers]
+ * @property {string} [abandoned]
  * @property {string} [from]
  * @property {string} [state]
  * @property {string} [reason]
