@@ -133,8 +133,12 @@ func (c *Cluster) noteLateInput(ctx context.Context, topic string) {
 		}
 	})
 	if late != nil {
+		advice := "flush its producer first, and then wait"
+		if c.Tests.hasHistory() {
+			advice = "wait until idle instead, after you have flushed any producer of the test"
+		}
 		c.notef("the input %s grew after the last wait for %s began, so that wait has not covered offset %d of partition %d. "+
-			"If the test checks the result of that record, flush the producer first, and then wait", topic, in.group, late.offset, late.partition)
+			"If the test checks the result of that record, %s", topic, in.group, late.offset, late.partition, advice)
 	} else if err != nil {
 		c.notef("could not check whether %s has got records since the last wait: %v", topic, err)
 	}

@@ -106,8 +106,8 @@ func TestNotesAboutInputAfterTheLastWait(t *testing.T) {
 		"order reset":             nil,
 		"order receipt count":     nil,
 		"receipt count order":     {grew},
-		"order read":              {grew},
-		"read order receipt":      {grew, "checked them: the input orders grew"},
+		"order read":              {grew + " of partition 0. If the test checks the result of that record, wait until idle"},
+		"read order receipt":      {grew, "checked them: the input orders grew after the last wait for billing began. Wait until idle"},
 		"read receipt":            {"the service may write after it commits"},
 		"read order receipt wait": {"read the topic after the last wait"},
 	} {

@@ -40,7 +40,11 @@ func (c *Cluster) lateCause(ctx context.Context, state topicState) string {
 	}
 	for _, in := range state.sources {
 		if late, _, err := c.recordBehind(ctx, in.topic, in.consumed); late != nil {
-			return fmt.Sprintf(": the input %s grew after the last wait for %s began", in.topic, in.group)
+			cause := fmt.Sprintf(": the input %s grew after the last wait for %s began", in.topic, in.group)
+			if c.Tests.hasHistory() {
+				cause += ". Wait until idle before the read"
+			}
+			return cause
 		} else if err != nil {
 			return fmt.Sprintf(", and %s could not be checked for later input: %v", in.topic, plain(err))
 		}
