@@ -6,6 +6,15 @@ import "strings"
 // the beginning of these ids.
 func IsStreamThread(clientID string) bool { return strings.Contains(clientID, "-StreamThread-") }
 
+// StreamsClientID returns the client id from which Kafka Streams has derived that of one of its threads, or "" for other clients.
+func StreamsClientID(clientID string) string {
+	origin, _, isThread := strings.Cut(clientID, "-StreamThread-")
+	if !isThread {
+		return ""
+	}
+	return origin
+}
+
 // IsStreamsTopicOf reports whether topic has the form APPLICATION-NAME-KIND, in which Kafka Streams names its changelogs and
 // repartition topics. The caller checks the kind. The id of an application is also that of its group.
 func IsStreamsTopicOf(application, topic string) bool {

@@ -3,6 +3,8 @@ package await
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -75,6 +77,7 @@ func (c *Cluster) Idle(ctx context.Context) error {
 	if err := w.wait(ctx); err != nil {
 		return err
 	}
+	w.last.notePassed()
 	w.last.remember(called)
 	w.last.noteUnconfirmed()
 	c.Reads.countWait()
@@ -139,10 +142,15 @@ func (w *idling) missing(ctx context.Context) string {
 	if o == nil {
 		return w.intro + "the time was over before the broker could be checked"
 	}
-	sentences := append([]string{o.Text}, o.Advice...)
+	sentences := []string{o.Text}
 	if g := o.Behind; g != nil {
-		sentences = slices.Concat(w.explain(ctx, g, o.Text), o.Advice)
+		stuck := w.last.explainClear(ctx, g) // first, because the rest can use up the time
+		sentences = slices.Insert(w.explain(ctx, g, o.Text), 1, stuck...)
 	}
+	if o.Committer != "" {
+		sentences = append(sentences, w.history(ctx).Libraries().OfClient(o.Committer).Reword(idle.TimerAdvice))
+	}
+	sentences = append(sentences, o.Advice...)
 	for i := range len(sentences) - 1 {
 		sentences[i] = endSentence(strings.TrimSuffix(sentences[i], "."))
 	}
@@ -165,6 +173,30 @@ func (w *idling) explain(ctx context.Context, g *idle.Group, fact string) []stri
 		sentences = append(sentences, "If the service skips a bad record without a commit, send a good record after it")
 	}
 	return sentences
+}
+
+// explainClear returns sentences if a consumer of a group has fetched a record that a clear has deleted, and has not committed it.
+// It returns none after an error, because the message is useful without them.
+func (s *survey) explainClear(ctx context.Context, g *idle.Group) []string {
+	const text = "A clear has deleted offset %d of %s, which the group had fetched but not committed, so its consumer may be stuck at " +
+		"a record of an earlier test. Stop the service after such a test, then clear the broker, and then start the service again"
+	group := &surveyedGroup{Group: *g, survey: s}
+	cleared := map[progress.Place]*idle.Partition{}
+	for p, end := range s.Past.Cleared {
+		if g.Connected && slices.Contains(g.Topics, p.Topic) && group.offsetIn(p) < end {
+			cleared[p] = &idle.Partition{Start: end, End: max(end, s.ends[p.Topic][p.Partition].Offset)}
+		}
+	}
+	if addFetches(ctx, s.Cluster, cleared, s.historyOfReaders) != nil {
+		return nil
+	}
+	for _, p := range slices.SortedFunc(maps.Keys(cleared), progress.Place.Compare) {
+		offset := cleared[p].HeldFrom(g.Name, group.offsetIn(p), cleared[p].Start)
+		if offset >= 0 {
+			return []string{fmt.Sprintf(text, offset, p)}
+		}
+	}
+	return nil
 }
 
 // lacksOnlyLast reports whether a group has committed all records of p's topic but one, which it was sent.
@@ -190,6 +222,17 @@ func (s *survey) remember(called time.Time) {
 		step.topics[g.Name] = g.Topics
 	}
 	s.Tests.Journal.update(func(steps *steps) { steps.idle = step })
+}
+
+// notePassed gives a note for each topic whose records, since the last wait, no consumer has been sent.
+func (s *survey) notePassed() {
+	for _, t := range s.Tails {
+		isNew := func(p int32) bool { return s.ends[t.Topic][p].Offset > s.steps.idle.settled(s.topics[t.Topic], p) }
+		if t.HasRecords && slices.ContainsFunc(s.topics[t.Topic].Partitions.Numbers(), isNew) {
+			s.notef("client %s has no group, and began behind the records of %s. If it needs them, wait until idle before you write",
+				t.Client, t.Topic)
+		}
+	}
 }
 
 // noteUnconfirmed gives the notes of a wait for each group about commits whose client has not learned of their success.

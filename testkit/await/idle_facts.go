@@ -87,7 +87,8 @@ func (s *survey) readPast(ctx context.Context) {
 
 // collect adds all other facts. The history of fetches comes after the offsets, so that it explains each of them.
 func (s *survey) collect(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{s.listTopics, s.listGroups, s.readFetches, s.addGroups, s.addTransactions} {
+	steps := []func(context.Context) error{s.listTopics, s.listGroups, s.readFetches, s.addGroups, s.addTails, s.addTransactions}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -222,21 +223,54 @@ func (s *survey) addTransactions(ctx context.Context) error {
 	return err
 }
 
+// addTails adds the topics that consumers without a group fetch, unless a group takes part.
+func (s *survey) addTails(ctx context.Context) error {
+	if len(s.Groups) > 0 {
+		return nil
+	}
+	empty := map[progress.Place]*idle.Partition{}
+	ofTopic := map[string][]*idle.Partition{}
+	s.ends.Each(func(end kadm.ListedOffset) {
+		place := progress.Place{Topic: end.Topic, Partition: end.Partition}
+		if s.partitions[place] == nil {
+			empty[place] = &idle.Partition{Start: end.Offset, End: end.Offset}
+		}
+		ofTopic[end.Topic] = append(ofTopic[end.Topic], cmp.Or(s.partitions[place], empty[place]))
+	})
+	err := addFetches(ctx, s.Cluster, empty, s.historyOfReaders)
+	if err != nil {
+		return err
+	}
+	for _, topic := range slices.Sorted(maps.Keys(ofTopic)) {
+		tail := idle.TailOf(topic, ofTopic[topic], s.Scope)
+		if tail != nil {
+			s.Tails = append(s.Tails, *tail)
+		}
+	}
+	return nil
+}
+
 // addInputs adds the topics that the test has written since it began, if they still have records.
 func (s *survey) addInputs() {
+	isOfTest := func(step idle.Stamp) bool { return step.At != 0 && !s.Past.Began.After(step) }
 	for _, topic := range slices.Sorted(maps.Keys(s.steps.inputs)) {
-		step, hasRecords, unfetched := s.steps.inputs[topic], false, false
-		in := idle.Input{Topic: topic, Fixture: step.fixture}
+		step := s.steps.inputs[topic]
+		in := idle.Input{Topic: topic, Fixture: isOfTest(step.loaded), Sent: isOfTest(step.sent), IsTable: true}
+		hasRecords, unfetched := false, false
 		for number := range s.topics[topic].Partitions {
-			if p := s.partitions[progress.Place{Topic: topic, Partition: number}]; p != nil {
-				in.Reader = p.ReaderWithoutGroup()
-				hasRecords, unfetched = true, unfetched || in.Reader == ""
+			p := s.partitions[progress.Place{Topic: topic, Partition: number}]
+			if p == nil {
+				continue
 			}
+			clients := p.ReadersWithoutGroup()
+			hasRecords, unfetched = true, unfetched || len(clients) == 0
+			in.Reader = cmp.Or(clients...)
+			in.IsTable = in.IsTable && slices.ContainsFunc(clients, s.IsOfService)
 		}
 		if unfetched {
 			in.Reader = ""
 		}
-		if hasRecords && !s.Past.Began.After(step.Stamp) {
+		if hasRecords && (in.Fixture || in.Sent) {
 			s.Inputs = append(s.Inputs, in)
 		}
 	}

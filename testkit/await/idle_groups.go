@@ -75,6 +75,7 @@ func (g *surveyedGroup) addMembers(ctx context.Context, places []progress.Place)
 	g.Rebalancing = g.described.State != progress.Stable
 	for _, m := range g.described.Members {
 		g.Topics = slices.Concat(g.Topics, m.Topics, m.Assigned.Topics(), m.Subscribed(g.topics.Names()))
+		g.Clients = append(g.Clients, m.Client)
 	}
 	return nil
 }
@@ -159,11 +160,28 @@ func (g *surveyedGroup) addPartition(ctx context.Context, r *progress.Reading, p
 			g.Skip = &idle.Skip{Place: p, Gap: gap, Offset: offset, Advice: g.skipAdvice(ctx, gap)}
 		}
 	}
+	gaps = g.withLateCommit(p, gaps)
 	if isUnread {
-		isUnread, err = hasRecordBeyond(ctx, r, p, g.withLateCommit(p, gaps))
+		isUnread, err = hasRecordBeyond(ctx, r, p, gaps)
 	}
 	if isUnread {
 		g.Unread = append(g.Unread, p)
+	}
+	if isUnread || err != nil {
+		return err
+	}
+	return g.addAborted(ctx, r, p, gaps)
+}
+
+// addAborted sets g.Aborted if the group owes an aborted record in a partition in which it owes no committed one.
+func (g *surveyedGroup) addAborted(ctx context.Context, r *progress.Reading, p progress.Place, gaps []idle.Gap) error {
+	fetches := g.partitions[p]
+	if g.Aborted != nil || g.offsetIn(p) == fetches.End || slices.Contains(g.Blocked, p) || !fetches.ReadsAborted(g.Name) {
+		return nil
+	}
+	offset, err := firstBeyond(ctx, r.FirstWritten, p, r.At[p], gaps)
+	if 0 <= offset && offset < fetches.End && fetches.Owes(g.Name, offset) {
+		g.Aborted = &idle.Record{Place: p, Offset: offset}
 	}
 	return err
 }
@@ -184,13 +202,22 @@ func hasRecordBeyond(ctx context.Context, r *progress.Reading, p progress.Place,
 	if len(gaps) == 0 {
 		return true, nil
 	}
-	next, err := r.FirstRecord(ctx, p, r.At[p])
+	next, err := firstBeyond(ctx, r.FirstRecord, p, r.At[p], gaps)
+	return next >= 0, err
+}
+
+// A recordFinder returns the offset of the first record of a partition from an offset on, or -1.
+type recordFinder func(ctx context.Context, p progress.Place, from int64) (int64, error)
+
+// firstBeyond returns the first result of find that is outside of the gaps.
+func firstBeyond(ctx context.Context, find recordFinder, p progress.Place, from int64, gaps []idle.Gap) (int64, error) {
+	next, err := find(ctx, p, from)
 	for _, gap := range gaps {
 		if err == nil && !gap.IsShared && gap.First <= next && next < gap.End {
-			next, err = r.FirstRecord(ctx, p, gap.End)
+			next, err = find(ctx, p, gap.End)
 		}
 	}
-	return next >= 0, err
+	return next, err
 }
 
 func (g *surveyedGroup) skipAdvice(ctx context.Context, gap idle.Gap) string {

@@ -122,7 +122,7 @@ func TestIdleWaitsForAServiceThatIsAbsent(t *testing.T) {
 		{name: "it reads another topic", workers: []worker{secondStage}, ends: timeout, fails: "no group has read orders|group retries reads retry"},
 		{name: "it only produces", steps: func(p *plant) { p.beat("dead", time.Hour) }, ends: timeout, fails: "no consumer has joined|with a count"},
 		{name: "the first stage crashes", workers: []worker{{onRecord: crashes}}, ends: timeout,
-			fails: "group billing has committed 0 of 1 record|seems to have exited|!earlier test|!" + ignore},
+			fails: "group billing has committed 0 of 1 record|may have exited, or may still be starting|!earlier test|!" + ignore},
 		{name: "the first stage is killed", workers: []worker{{onRecord: dies}}, ends: timeout, fails: "group billing has committed 0 of 1 record"},
 		{name: "a later stage crashes", workers: []worker{firstStage, crashing}, ends: timeout, fails: "group retries has committed 0 of 1"},
 		{name: "a later stage is killed", workers: []worker{firstStage, dying}, ends: timeout, fails: "group retries has committed 0 of 1"},
@@ -230,6 +230,24 @@ func TestIdleWaitsForAllWork(t *testing.T) {
 			first.stop()
 			p.start(worker{work: 3 * sec})
 		}},
+		{name: "a timer repeats a commit in transactions", workers: []worker{{}}, ends: quiet, receipts: 1, steps: func(p *plant) {
+			p.send("tea")
+			commit := p.committer("timer")
+			p.running.Go(func() {
+				for ok := true; ok; ok = sleep.For(p.ctx, sec/2) {
+					commit(kgo.TryCommit)
+				}
+			})
+		}},
+		{name: "an aborted offset is new again", workers: []worker{{}}, ends: sec + quiet, receipts: 1, steps: func(p *plant) {
+			p.send("tea")
+			commit := p.committer("timer")
+			commit(kgo.TryAbort)
+			p.running.Go(func() {
+				sleep.For(p.ctx, sec)
+				commit(kgo.TryCommit)
+			})
+		}},
 		{name: "a repeated commit", workers: []worker{{}}, ends: quiet, receipts: 1, steps: func(p *plant) {
 			p.send("tea")
 			admin, offsets := kadm.NewClient(p.stage.client()), kadm.OffsetsFromRecords(kgo.Record{Topic: "beats", Offset: -1})
@@ -261,23 +279,6 @@ func TestIdleNamesWhatIsNotPartOfTheWork(t *testing.T) {
 	})
 }
 
-func TestIdleWithoutMembers(t *testing.T) {
-	table := worker{client: "table", from: "prices", to: "-", assigns: true, noCommit: "*"}
-	sendBoth := func(p *plant) {
-		p.must(p.server.Send(p.ctx, "prices", "3"))
-		p.send("tea")
-	}
-	runIdleCases(t, []idleCase{
-		{name: "assign with commits", workers: []worker{{assigns: true, work: 3 * sec}}, ends: 3*sec + quiet, receipts: 1},
-		{name: "assign without commits", workers: []worker{{assigns: true, noCommit: "*"}}, receipts: 1,
-			ends: timeout, fails: "client billing has fetched orders|with a count"},
-		{name: "nor beside a group that reads no input", workers: []worker{{assigns: true, noCommit: "*"}, secondStage}, receipts: 1,
-			ends: timeout, fails: "client billing has fetched orders"},
-		{name: "a global table", workers: []worker{{}, table}, steps: sendBoth, ends: quiet, receipts: 1},
-		{name: "a table that is not read", workers: []worker{{}}, steps: sendBoth, ends: timeout, fails: "no group has read prices", receipts: 1},
-	})
-}
-
 func TestIdleAfterAFixture(t *testing.T) {
 	const order, old = `{"topic": "orders", "value": "tea"}`, `{"topic": "dead", "value": "old"}`
 	loading := func(w *worker, lines ...string) func(*plant) {
@@ -290,6 +291,24 @@ func TestIdleAfterAFixture(t *testing.T) {
 	const offset = `{"group": "billing", "topic": "orders", "partition": 0, "offset": 1}`
 	runIdleCases(t, []idleCase{
 		{name: "one topic is read", steps: loading(&worker{late: 5 * sec}, order, old), ends: 5*sec + quiet, receipts: 1},
+		{name: "and then gets a send", ends: quiet, receipts: 2, steps: func(p *plant) {
+			loading(&worker{}, order, old)(p)
+			sendWhenIdle(p)
+		}},
+		{name: "a send needs its own reader", ends: timeout, fails: "no group has read dead", receipts: 1, steps: func(p *plant) {
+			loading(&worker{}, order, old)(p)
+			p.must(p.server.Send(p.ctx, "dead", "new"))
+		}},
+		{name: "and does not stand in for the fixture", ends: timeout, fails: "no group has read dead", receipts: 1, steps: func(p *plant) {
+			loading(&worker{}, `{"topic": "orders"}`, old)(p)
+			sendOrder(p)
+		}},
+		{name: "nor does the fixture of an earlier test", ends: quiet, receipts: 1, steps: func(p *plant) {
+			loading(nil, order, old)(p)
+			p.must(p.server.Clear(p.ctx))
+			p.start(worker{})
+			sendOrder(p)
+		}},
 		{name: "none is", steps: loading(&worker{from: "receipts", to: "-"}, order, old), ends: timeout, fails: "no group has read dead, orders"},
 		{name: "the groups of a running application join again", ends: anyTime, receipts: 1, steps: func(p *plant) {
 			byName := kgo.MaxVersions(kversion.V2_7_0()) // franz-go keeps the ID of a deleted topic
@@ -317,6 +336,25 @@ func (p *plant) commitPosition(client *kgo.Client, offset int64) {
 	request.Topics[0].TopicID = topics["orders"].ID
 	_, err = request.RequestWith(p.ctx, client)
 	p.must(err)
+}
+
+// committer returns a function that commits offset 0 of beats for a group, in a transaction of its own.
+func (p *plant) committer(group string) func(kgo.TransactionEndTry) {
+	client := p.stage.client(kgo.TransactionalID(group), kgo.MaxVersions(kversion.V3_7_0()))
+	id, epoch, err := client.ProducerID(p.ctx)
+	p.must(err)
+	offsets := kmsg.NewPtrTxnOffsetCommitRequest()
+	offsets.TransactionalID, offsets.Group, offsets.ProducerID, offsets.ProducerEpoch = group, group, id, epoch
+	offsets.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "beats", Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)}}
+	return func(commit kgo.TransactionEndTry) {
+		for _, request := range []kmsg.Request{
+			&kmsg.AddOffsetsToTxnRequest{TransactionalID: group, ProducerID: id, ProducerEpoch: epoch, Group: group},
+			offsets,
+			&kmsg.EndTxnRequest{TransactionalID: group, ProducerID: id, ProducerEpoch: epoch, Commit: bool(commit)},
+		} {
+			_, _ = client.Request(p.ctx, request) // it fails only at the end of the test
+		}
+	}
 }
 
 // startTogether starts workers with one client id, which are all assigned their partitions before the first one fetches.
@@ -423,6 +461,42 @@ func TestIdleWithAShareGroup(t *testing.T) {
 			p.share(0)
 			p.must(p.server.WaitForMembers(p.ctx, "jobs", 1))
 		}},
+	})
+}
+
+func TestIdleAfterAReset(t *testing.T) {
+	const rejoined = 3700 * time.Millisecond // after the backoff of franz-go
+	after := func(end func(*plant, *process)) func(*plant) {
+		return func(p *plant) {
+			old := p.start(worker{group: "old", options: []kgo.Opt{kgo.HeartbeatInterval(20 * sec)}})
+			sendWhenIdle(p)
+			p.idle()
+			end(p, old)
+			time.Sleep(time.Millisecond)
+			p.load(`{"topic": "prices", "value": "3"}`)
+			p.start(worker{from: "prices"})
+		}
+	}
+	runIdleCases(t, []idleCase{
+		{name: "a member was killed", steps: after(func(_ *plant, old *process) { old.kill() }), ends: quiet, receipts: 1},
+		{name: "a member is connected", steps: after(func(*plant, *process) {}), ends: 8 * sec, receipts: 1},
+		{name: "a rule has closed one of its connections", ends: rejoined + quiet, receipts: 1, steps: after(func(p *plant, _ *process) {
+			const rule = "close api=Heartbeat group=old at=response"
+			p.server.Fault(p, rule)
+			p.must(p.server.WaitForHit(p.ctx, rule))
+		})},
+		{name: "it was killed after a fault", ends: quiet, receipts: 1, steps: after(func(p *plant, old *process) {
+			p.server.Fault(p, "lose-response api=Produce topic=receipts")
+			p.send("rice")
+			p.idle()
+			old.kill()
+		})},
+		{name: "it may have lost all connections in a fault", ends: 8 * sec, receipts: 1, steps: after(func(p *plant, old *process) {
+			p.server.Fault(p, "drop api=Produce topic=receipts then=hang")
+			p.send("rice")
+			time.Sleep(sec)
+			old.kill()
+		})},
 	})
 }
 

@@ -32,10 +32,8 @@ type hitStep struct {
 	rule string // its ID
 }
 
-type inputStep struct {
-	idle.Stamp
-	fixture bool
-}
+// An inputStep holds when a fixture and a send have last written a topic. Either can be zero.
+type inputStep struct{ loaded, sent idle.Stamp }
 
 // An idleStep is the last successful wait until idle.
 type idleStep struct {
@@ -69,23 +67,25 @@ func stampNow(events *event.Ring) idle.Stamp {
 
 // Sent records that a test has just written records to the topics. events are those of the brokers, or nil.
 func (j *Journal) Sent(events *event.Ring, topics []string) {
-	j.update(func(s *steps) { s.addInputs(inputStep{stampNow(events), false}, topics) })
+	j.update(func(s *steps) { s.addInputs(topics, func(step *inputStep) { step.sent = stampNow(events) }) })
 }
 
 // Loaded records that the brokers have just loaded a fixture, which has records in the topics.
 func (j *Journal) Loaded(events *event.Ring, topics []string) {
 	j.update(func(s *steps) {
 		*s = steps{start: idle.Start{Began: stampNow(events)}}
-		s.addInputs(inputStep{s.start.Began, true}, topics)
+		s.addInputs(topics, func(step *inputStep) { step.loaded = s.start.Began })
 	})
 }
 
-func (s *steps) addInputs(step inputStep, topics []string) {
+func (s *steps) addInputs(topics []string, change func(*inputStep)) {
 	inputs := map[string]inputStep{}
 	if len(s.inputs) < maxReads { // a suite that never clears, and has new topics for each test
 		maps.Copy(inputs, s.inputs)
 	}
 	for _, topic := range topics {
+		step := inputs[topic]
+		change(&step)
 		inputs[topic] = step
 	}
 	s.inputs = inputs

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -67,8 +68,9 @@ func (c *Cluster) noteBehind(ctx context.Context) {
 	}
 	s := c.newSurvey(ctx)
 	if group, p, found := s.findBehind(ctx, topics); found {
-		c.notef("group %s has not committed all that clients have written to %s, so the read can lack results. Wait until idle before it. %s",
-			group, p.Topic, s.IgnoreAdvice(group))
+		advice := append([]string{"Wait until idle before it"}, s.IgnoreAdvice(group)...)
+		c.notef("group %s has not committed all that clients have written to %s, so the read can lack results. %s",
+			group, p.Topic, strings.Join(advice, ". "))
 	}
 }
 

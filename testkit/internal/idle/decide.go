@@ -26,20 +26,27 @@ type Obstacle struct {
 	Until  time.Time // when it ends by itself; zero if it does not
 	Final  bool      // it never ends
 	Behind *Group    // the group that has records left, if that is the reason
+
+	Committer string // the client id of a group whose timer for commits may be the cause, or ""
 }
 
 // Decide returns the first reason why a wait that was called at the given time cannot end yet, or nil. A cause comes before its
 // effects.
 func Decide(f *Facts, called time.Time) *Obstacle {
-	return first(skipped(f), stalled(f), unready(f), behind(f, true), openTransaction(f), unreadInput(f), noConsumer(f),
+	o := first(skipped(f), stalled(f), unready(f), behind(f, true), openTransaction(f), behindAborted(f), unreadInput(f), noConsumer(f),
 		rejoining(f), rewriting(f), retrying(f), busy(f, called))
+	if o != nil {
+		o.Committer = f.slowCommitter(o, called)
+	}
+	return o
 }
 
 // DecideRead is like Decide for a read. It waits only for connected groups and for faults, and its quiet period can begin before
 // the call.
 func DecideRead(f Facts) *Obstacle {
 	f.Groups = slices.DeleteFunc(slices.Clone(f.Groups), func(g Group) bool { return !g.Connected })
-	return first(stalled(&f), unready(&f), behind(&f, false), rejoining(&f), rewriting(&f), retrying(&f), busy(&f, time.Time{}))
+	return first(stalled(&f), unready(&f), behind(&f, false), behindAborted(&f),
+		rejoining(&f), rewriting(&f), retrying(&f), busy(&f, time.Time{}))
 }
 
 // first returns the first obstacle that is not nil. If several end by themselves, it gets the latest of their times.
@@ -67,8 +74,9 @@ func skipped(f *Facts) *Obstacle {
 		}
 		o := &Obstacle{Text: fmt.Sprintf("%s has skipped offset %d of %s: %s", who, s.Offset, s.Place, s.cause())}
 		o.Final = s.IsFinal(f.Now)
-		if o.Advice = []string{s.Advice, f.IgnoreAdvice(g.Name)}; s.IsShared {
-			o.Advice[1] = "To see which, give each its own client id"
+		o.Advice = append([]string{s.Advice}, f.IgnoreAdvice(g.Name)...)
+		if s.IsShared {
+			o.Advice = []string{s.Advice, "To see which, give each its own client id"}
 		}
 		return o
 	}
@@ -116,7 +124,11 @@ func rejoining(f *Facts) *Obstacle {
 	for _, group := range slices.Sorted(maps.Keys(f.Past.Former)) {
 		if f.Now.Sub(f.Past.Former[group]) < fetching.HoldTime {
 			text := fmt.Sprintf("group %s had members before the reset, which may still join again", group)
-			return &Obstacle{Text: text, Advice: []string{"Allow a longer timeout", f.IgnoreAdvice(group)}}
+			o := &Obstacle{Text: text, Advice: []string{"Allow a longer timeout"}}
+			if len(f.Groups) > 0 { // otherwise it may be the service
+				o.Advice = append(o.Advice, f.IgnoreAdvice(group)...)
+			}
+			return o
 		}
 	}
 	return nil
@@ -126,7 +138,7 @@ func (f *Facts) since(t time.Time) string { return diagnosis.Seconds(max(f.Now.S
 
 func unready(f *Facts) *Obstacle {
 	for i, g := range f.Groups {
-		o := &Obstacle{Advice: []string{f.IgnoreAdvice(g.Name)}}
+		o := &Obstacle{Advice: f.IgnoreAdvice(g.Name)}
 		switch {
 		case g.Rebalancing:
 			o.Text, o.Behind = fmt.Sprintf("group %s is rebalancing", g.Name), &f.Groups[i]
@@ -152,15 +164,27 @@ func behind(f *Facts, blocked bool) *Obstacle {
 		}
 		o := &Obstacle{Text: fmt.Sprintf("group %s has not committed all records of %s", g.Name, left[0]), Behind: &f.Groups[i]}
 		if !g.Connected {
-			o.Advice = []string{"The service seems to have exited, so read its output"}
+			o.Advice = []string{"The service may have exited, or may still be starting, so read its output"}
 		}
 		if !g.Connected && len(f.Groups) > 1 {
 			o.Advice = append(o.Advice, fmt.Sprintf("If %s belongs to an earlier test, stop its consumers, and then clear the broker", g.Name))
 		}
-		if len(f.Groups) > 1 || g.Connected { // otherwise it can only be the service
-			o.Advice = append(o.Advice, f.IgnoreAdvice(g.Name))
-		}
+		o.Advice = append(o.Advice, f.IgnoreAdvice(g.Name)...)
 		return o
+	}
+	return nil
+}
+
+// behindAborted finds a group that works on aborted records.
+func behindAborted(f *Facts) *Obstacle {
+	const text = "group %s reads with read_uncommitted, and has not committed the aborted record at offset %d of %s"
+	const advice = "If the service must not process aborted records, let it read with read_committed"
+	for _, g := range f.Groups {
+		if r := g.Aborted; r != nil {
+			o := &Obstacle{Text: fmt.Sprintf(text, g.Name, r.Offset, r.Place)}
+			o.Advice = append([]string{advice}, f.IgnoreAdvice(g.Name)...)
+			return o
+		}
 	}
 	return nil
 }
@@ -176,37 +200,30 @@ func openTransaction(f *Facts) *Obstacle {
 }
 
 // unreadInput returns an obstacle if the test's input has no reader. Each topic of a send needs a group, and so does at least one
-// topic of a fixture. A consumer without a group counts only if a group reads other input, because it commits no offsets.
+// topic of a fixture. A consumer without a group commits no offsets. So it counts only if it fills a table for a group, which shows
+// in its name or in other input that a group reads, or if it has been sent nothing.
 func unreadInput(f *Facts) *Obstacle {
-	hasGroup := func(in Input) bool {
-		return slices.ContainsFunc(f.Groups, func(g Group) bool { return slices.Contains(g.Topics, in.Topic) })
-	}
+	hasGroup := func(in Input) bool { return len(f.groupsOf(in.Topic)) > 0 }
 	anyHasGroup := slices.ContainsFunc(f.Inputs, hasGroup)
-	isRead := func(in Input) bool { return hasGroup(in) || in.Reader != "" && anyHasGroup }
+	isRead := func(in Input) bool {
+		return hasGroup(in) || in.IsTable || in.Reader != "" && anyHasGroup || f.isPassed(in.Topic)
+	}
 	fixtureIsRead := slices.ContainsFunc(f.Inputs, func(in Input) bool { return in.Fixture && isRead(in) })
-	unread := slices.DeleteFunc(slices.Clone(f.Inputs), func(in Input) bool { return isRead(in) || in.Fixture && fixtureIsRead })
+	unread := slices.DeleteFunc(slices.Clone(f.Inputs), func(in Input) bool { return isRead(in) || !in.Sent && fixtureIsRead })
 	if len(unread) == 0 {
 		return nil
 	}
 	var names []string
 	for _, in := range unread {
 		if in.Reader != "" {
-			return &Obstacle{
-				Text:   fmt.Sprintf("client %s has fetched %s, but has committed no offset, so nothing shows when it is done", in.Reader, in.Topic),
-				Advice: []string{countAdvice, f.IgnoreAdvice(in.Topic)},
-			}
+			return f.untraceable(in.Reader, in.Topic)
 		}
 		names = append(names, in.Topic)
 	}
 	o := &Obstacle{Text: fmt.Sprintf("no group has read %s, which the test has written%s", phrase.FirstOf(names, maxNamed), f.otherTopics())}
-	o.Advice = []string{startAdvice, f.IgnoreAdvice(names[0])}
+	o.Advice = append([]string{startAdvice}, f.IgnoreAdvice(names[0])...)
 	return o
 }
-
-const (
-	startAdvice = "Check that the service runs, uses this broker, and subscribes to its input"
-	countAdvice = "If the service commits no offsets, read its results with a count instead"
-)
 
 // otherTopics returns a clause with what the groups do read, or "".
 func (f *Facts) otherTopics() string {
@@ -225,25 +242,32 @@ func noConsumer(f *Facts) *Obstacle {
 	if len(f.Groups) > 0 {
 		return &Obstacle{
 			Text:   fmt.Sprintf("the consumers of group %s have ended without leaving, and none has come back", f.Groups[0].Name),
-			Advice: []string{"Wait while the service runs"},
+			Advice: []string{"Wait while the service runs. If it is still starting, allow a longer timeout"},
 		}
 	}
-	o := &Obstacle{Text: "no consumer has joined a group, or committed an offset", Advice: []string{startAdvice, countAdvice}}
+	if len(f.Tails) > 0 {
+		return unsettledTails(f)
+	}
+	o := &Obstacle{Text: "no consumer has joined a group, or fetches without one", Advice: []string{startAdvice, countAdvice}}
 	if len(f.ignore) > 0 {
 		o.Text += fmt.Sprintf(", apart from the groups and topics of %s=%s", IgnoreSetting, strings.Join(f.ignore, ","))
 	}
 	return o
 }
 
+func (f *Facts) quietText() string {
+	return fmt.Sprintf("the quiet period of %s is not over", diagnosis.Seconds(f.Quiet))
+}
+
 // busy finds a quiet period that is not over. It begins with the last activity, and no earlier than from.
 func busy(f *Facts, from time.Time) *Obstacle {
 	o := &Obstacle{Until: from.Add(f.Quiet)}
-	o.Text = fmt.Sprintf("the quiet period of %s is not over", diagnosis.Seconds(f.Quiet))
+	o.Text = f.quietText()
 	o.Advice = []string{"Allow a longer timeout"}
 	if last := &f.Past.Last; !last.IsZero() && !last.Time().Before(from) {
 		o.Text += fmt.Sprintf(": %s %s ago", last, f.since(last.Time()))
 		if o.Until = last.Time().Add(f.Quiet); last.Name() != "" {
-			o.Advice = []string{"If the work is not done yet, allow a longer timeout", f.IgnoreAdvice(last.Name())}
+			o.Advice = append([]string{"If the work is not done yet, allow a longer timeout"}, f.IgnoreAdvice(last.Name())...)
 		}
 	}
 	if !f.Now.Before(o.Until) {

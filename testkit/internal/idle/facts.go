@@ -5,12 +5,13 @@
 //	past.go      the facts that come from events
 //	partition.go the facts that come from the history of fetches: who takes part, and what a group has skipped
 //	retries.go   how long a client may take to repeat a request that a rule has hit
+//	outsiders.go when a consumer without a group is enough
 //	decide.go    the decision
+//	advice.go    what its messages advise
 package idle
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -71,12 +72,6 @@ func (s *Scope) hasFault(rule string, api kmsg.Key, groups, topics []string) boo
 	return !isPoll && !allIgnored(groups) && !allIgnored(topics)
 }
 
-// IgnoreAdvice returns the sentence that says how to ignore a group or a topic.
-func (s *Scope) IgnoreAdvice(name string) string {
-	return fmt.Sprintf("If %s is not part of the work, start the broker with --set %s=%s (in Go, with Options.Properties)",
-		name, IgnoreSetting, strings.Join(append(slices.Clip(s.ignore), name), ","))
-}
-
 // Facts describes a broker at one moment. It lacks the groups and topics that its Scope ignores.
 type Facts struct {
 	*Scope
@@ -84,6 +79,7 @@ type Facts struct {
 
 	Inputs       []Input
 	Groups       []Group  // those that take part
+	Tails        []Tail   // collected only if there is no group
 	Transactions []string // the IDs of those that are open, or lack markers
 	Stalls       []traffic.Stalled
 	Past         *Past
@@ -92,8 +88,10 @@ type Facts struct {
 // An Input is a topic that has records of a send or of a fixture.
 type Input struct {
 	Topic   string
-	Fixture bool   // it has no record of a send
+	Fixture bool   // it has records of the fixture
+	Sent    bool   // it has records of a send
 	Reader  string // a client without a group that has fetched all its records, or ""
+	IsTable bool   // such a client belongs to a service with a group; see Facts.IsOfService
 }
 
 // A Group is a group that takes part in the work.
@@ -102,12 +100,20 @@ type Group struct {
 	Connected bool // it has a member with an open connection
 	Died      bool // it has none, and its last member has not left
 	Topics    []string
+	Clients   []string // the client ids of its members, if it is connected
 
 	Rebalancing bool
 	Unplaced    string           // a partition in which a member has yet to find its first position, or ""
 	Unread      []progress.Place // with records that it has neither committed nor skipped
 	Blocked     []progress.Place // with records behind a transaction
+	Aborted     *Record          // an aborted record that it reads and has not committed, or nil
 	Skip        *Skip            // nil if it has skipped no record that it owes
+}
+
+// A Record is the place of a record.
+type Record struct {
+	progress.Place
+	Offset int64
 }
 
 // A Skip is a record that a group has passed, and that it will not get.

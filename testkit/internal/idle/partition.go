@@ -72,17 +72,33 @@ func (p *Partition) HasBegunAnew(group string, after int64) bool {
 		slices.ContainsFunc(slices.Concat(r.Ranges, r.Possible), func(r *readers.Range) bool { return r.Origin().Began.At > after })
 }
 
-// ReaderWithoutGroup returns the ID of a client without a group that has fetched p to its end, or "".
-func (p *Partition) ReaderWithoutGroup() string {
-	for _, r := range p.Readers {
-		hasAll := func(one *readers.Range) bool {
-			return one.First < p.End && one.End >= p.End && len(one.Candidates) == 0
-		}
-		if r.Group == "" && slices.ContainsFunc(r.Ranges, hasAll) {
-			return cmp.Or(r.Client, "without an id")
+// ReadsAborted reports whether a group has last fetched p with read_uncommitted. If the history does not show which fetches are its
+// own, that must hold for all that may be. A share group counts too, because its fetches show no isolation level.
+func (p *Partition) ReadsAborted(group string) bool {
+	r := p.reader(group)
+	if len(r.Ranges) > 0 {
+		return !r.Ranges[len(r.Ranges)-1].Committed
+	}
+	return len(r.Possible) > 0 && !slices.ContainsFunc(r.Possible, func(one *readers.Range) bool { return one.Committed })
+}
+
+// Owes reports whether a group for which ReadsAborted holds must commit the aborted record at an offset. A share group must only if
+// it was sent the record.
+func (p *Partition) Owes(group string, offset int64) bool {
+	return !p.reader(group).IsShare() || p.WasSent(group, offset)
+}
+
+// HeldFrom returns the first offset from committed on, and before end, that a group was sent since it was last assigned p.
+// It returns -1 if there is none.
+func (p *Partition) HeldFrom(group string, committed, end int64) int64 {
+	for _, r := range p.reader(group).Ranges {
+		offset := max(committed, r.First)
+		isLater := func(a fetching.Entry) bool { return a.Group == group && a.Began.After(r.Last) }
+		if !r.Share && offset < min(r.End, end) && !slices.ContainsFunc(p.Assignments, isLater) {
+			return offset
 		}
 	}
-	return ""
+	return -1
 }
 
 // A Gap holds the offsets from First up to End, which a group has passed.

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,15 +76,20 @@ type Past struct {
 	First   Activity // the first since the mark that was passed to PastOf, unless the test began later
 
 	Groups  map[string]*GroupPast
-	Former  map[string]time.Time     // the groups that had members at a reset, and have had none since, with its time
+	Former  map[string]time.Time     // the groups that may have had live members at a reset, and have had none since, with its time
 	Written map[progress.Place]int64 // the newest offset that a client other than send has written
 
-	FailedWrites []*FailedWrite // that may still be repeated
+	FirstTopic   string                   // that of the first record since Began, or ""
+	FailedWrites []*FailedWrite           // that may still be repeated
+	Cleared      map[progress.Place]int64 // the offset before which clears have deleted all records, also in earlier tests
 
 	scope        *Scope
-	offsets      map[groupPlace]int64 // the newest committed ones
-	hasMembers   map[string]bool      // by group
-	transactions map[string]bool      // the transactional IDs whose present transaction is part of the work
+	offsets      map[groupPlace]int64    // the newest committed ones
+	uncommitted  map[string][]groupPlace // by transactional ID: the new offsets of its present transaction
+	hasMembers   map[string]bool         // by group
+	lastSeen     map[string]Stamp        // by group: its last commit, or change of members
+	lastFault    Stamp
+	transactions map[string]bool // the transactional IDs whose present transaction is part of the work
 }
 
 // A GroupPast holds what the events show of a group.
@@ -91,6 +98,7 @@ type GroupPast struct {
 	Removed   int64                     // when it last lost a member, also before the test began; 0 if it has not
 	Dismissed bool                      // a rule has removed a member during the test
 	Expired   bool                      // that member has timed out
+	Committed Activity                  // its last commit of a new offset
 	Moved     map[string]bool           // the topics in which it has committed a new offset, or acknowledged records
 	Highest   map[progress.Place]Commit // the highest offsets that it has committed outside of transactions
 }
@@ -109,12 +117,14 @@ func PastOf(events iter.Seq[*event.Event], scope *Scope, known Start, mark Stamp
 	p := &Past{
 		Began: lastClear(events, known.Began), FirstRecord: math.MaxInt64, Groups: map[string]*GroupPast{}, Written: map[progress.Place]int64{},
 		scope: scope, offsets: map[groupPlace]int64{}, transactions: map[string]bool{},
-		Former: map[string]time.Time{}, hasMembers: map[string]bool{},
+		Former: map[string]time.Time{}, hasMembers: map[string]bool{}, lastSeen: map[string]Stamp{},
+		Cleared: map[progress.Place]int64{}, uncommitted: map[string][]groupPlace{},
 	}
 	hadRequests := false // the events reach back before the test
 	for e := range events {
 		isOfTest := stampOf(e).After(p.Began)
 		hadRequests = hadRequests || !isOfTest && (e.Kind == event.Request || e.Kind == event.Append)
+		p.followClears(e)
 		failed := failedWriteOf(e)
 		if failed != nil && isOfTest {
 			p.FailedWrites = append(p.FailedWrites, failed)
@@ -146,16 +156,36 @@ func lastClear(events iter.Seq[*event.Event], known Stamp) Stamp {
 	return known
 }
 
+// followClears updates p.Cleared.
+func (p *Past) followClears(e *event.Event) {
+	if e.Kind != event.Broker {
+		return
+	}
+	if e.State == "cleared" {
+		p.Cleared[progress.Place{Topic: e.Topic, Partition: e.Partition}] = e.LastOffset + 1
+		return
+	}
+	maps.DeleteFunc(p.Cleared, func(at progress.Place, _ int64) bool { return e.Deletes(at.Topic) })
+}
+
 // followMembers updates p.Former.
 func (p *Past) followMembers(e *event.Event) {
 	switch {
+	case e.Kind == event.Fault:
+		p.lastFault = stampOf(e)
+	case e.Kind == event.Commit:
+		p.lastSeen[e.Group] = stampOf(e)
 	case e.Kind == event.Group && e.State != "" && !p.scope.Ignores(e.Group):
+		p.lastSeen[e.Group] = stampOf(e)
 		if p.hasMembers[e.Group] = e.State != "Empty" && e.State != progress.Dead; p.hasMembers[e.Group] {
 			delete(p.Former, e.Group)
 		}
 	case e.Kind == event.Broker && e.State == "reset":
+		abandoned := strings.Split(e.Abandoned, " ")
 		for group, had := range p.hasMembers {
-			if had {
+			// A fault can close all connections of a live member, which has then not been seen since.
+			hasDied := slices.Contains(abandoned, group) && p.lastSeen[group].After(p.lastFault)
+			if had && !hasDied {
 				p.Former[group] = time.Unix(0, e.At)
 			}
 		}
@@ -189,14 +219,18 @@ func (p *Past) isActivity(e *event.Event) (is bool) {
 	case event.Transaction:
 		is = p.transactions[e.TransactionalID]
 		p.transactions[e.TransactionalID] = is && !strings.HasPrefix(e.State, "Complete")
+		p.endOffsets(e)
 		return is
 	case event.Append, event.Duplicate, event.Group, event.Delivery:
 		is = true
-	case event.Commit: // a timer repeats the last commit, but not in a transaction
+	case event.Commit: // a timer repeats the last commit, even in a transaction
 		at := groupPlace{e.Group, progress.Place{Topic: e.Topic, Partition: e.Partition}}
 		before, known := p.offsets[at]
-		is = !known || before != e.Offset || e.TransactionalID != ""
+		is = !known || before != e.Offset
 		p.offsets[at] = e.Offset
+		if is && e.TransactionalID != "" {
+			p.uncommitted[e.TransactionalID] = append(p.uncommitted[e.TransactionalID], at)
+		}
 	}
 	if is = is && p.scope.HasTopic(e.Topic) && !p.scope.Ignores(e.Group); is && e.TransactionalID != "" {
 		p.transactions[e.TransactionalID] = true
@@ -204,11 +238,26 @@ func (p *Past) isActivity(e *event.Event) (is bool) {
 	return is
 }
 
+// endOffsets forgets the offsets of a transaction if e aborts it, so that their next commit is new.
+func (p *Past) endOffsets(e *event.Event) {
+	if e.State == "PrepareAbort" {
+		for _, at := range p.uncommitted[e.TransactionalID] {
+			delete(p.offsets, at)
+		}
+	}
+	if e.State == "PrepareAbort" || e.State == "PrepareCommit" {
+		delete(p.uncommitted, e.TransactionalID)
+	}
+}
+
 // addOfTest records an activity of the test.
 func (p *Past) addOfTest(e *event.Event) {
 	switch e.Kind {
 	case event.Append:
-		p.FirstRecord = min(p.FirstRecord, e.At)
+		if e.At < p.FirstRecord {
+			p.FirstRecord = e.At
+			p.FirstTopic = e.Topic
+		}
 		if !isSend(e) {
 			p.Written[progress.Place{Topic: e.Topic, Partition: e.Partition}] = e.LastOffset
 		}
@@ -221,6 +270,9 @@ func (p *Past) addOfTest(e *event.Event) {
 	case event.Commit, event.Delivery:
 		g, place := p.group(e.Group), progress.Place{Topic: e.Topic, Partition: e.Partition}
 		g.Moved[e.Topic] = true
+		if e.Kind == event.Commit {
+			g.Committed = Activity{stampOf(e), *e}
+		}
 		if e.Kind == event.Commit && e.TransactionalID == "" && e.Offset >= g.Highest[place].Offset {
 			g.Highest[place] = Commit{e.Offset, e.At}
 		}

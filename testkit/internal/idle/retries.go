@@ -132,7 +132,7 @@ func rewriting(f *Facts) (o *Obstacle) {
 		}
 		latest = until
 		o = &Obstacle{
-			Text:   fmt.Sprintf(text, w.Rule.ID, w.Rule.Act, cmp.Or(w.Client, "without an id"), w.Places[0], f.since(noticed)),
+			Text:   fmt.Sprintf(text, w.Rule.ID, w.Rule.Act, cmp.Or(w.Client, withoutID), w.Places[0], f.since(noticed)),
 			Advice: []string{"Allow a longer timeout, or end the fault first"},
 			Until:  until,
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/testkit/logread"
 )
 
@@ -99,9 +100,36 @@ func (r *Reading) FirstRecord(ctx context.Context, p Place, from int64) (int64, 
 		return -1, err
 	}
 	first := int64(-1)
-	_, err = logread.Records(ctx, r.client, topic, p.Partition, max(from, start), func(record *kgo.Record) error {
-		first = record.Offset
+	_, err = logread.Records(ctx, r.client, topic, p.Partition, max(from, start), func(one *kgo.Record) error {
+		first = one.Offset
 		return errEnough
+	})
+	if errors.Is(err, errEnough) {
+		return first, nil
+	}
+	return -1, err
+}
+
+// FirstWritten is like FirstRecord, but also finds the records of aborted and open transactions. It leaves out those that a share
+// group has finished.
+func (r *Reading) FirstWritten(ctx context.Context, p Place, from int64) (int64, error) {
+	topic, start, err := r.log(ctx, p)
+	if err != nil {
+		return -1, err
+	}
+	from = max(from, start)
+	first := int64(-1)
+	_, err = logread.Batches(ctx, r.client, topic, p.Partition, from, func(b record.Batch) error {
+		if b.IsControl() {
+			return nil
+		}
+		for _, s := range spansOf(b) {
+			first = skipDone(max(s.First, from), r.finished[p])
+			if first <= s.Last {
+				return errEnough
+			}
+		}
+		return nil
 	})
 	if errors.Is(err, errEnough) {
 		return first, nil
