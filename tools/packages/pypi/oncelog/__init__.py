@@ -1,19 +1,21 @@
 """A Kafka-compatible broker for your tests, without Docker."""
 
 import json
+import math
+import os
 import re
 import subprocess
 import sys
 import time
 import warnings
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from os import PathLike
 from pathlib import Path
 
-from oncelog import _faults, _problems, _process, _reads, _send
+from oncelog import _faults, _problems, _process, _reads, _rounds, _runners, _send, _service
 from oncelog._send import JSON
 from oncelog.api import Record, _cleanup_timeout, ask, records_of
 
@@ -77,6 +79,52 @@ class Broker:
             **_send.timestamp_of(timestamp),
         }
         ask(self.console, "POST", "/api/send", _send.body_of(shared, values))
+
+    def run(
+        self,
+        *command: str | PathLike[str],
+        env: Mapping[str, str | PathLike[str]] | None = None,
+        cwd: str | PathLike[str] | None = None,
+    ) -> None:
+        """Start the service under test. It ends with the test or fixture that calls this, or else with the broker.
+
+        The service gets the broker's address in KAFKA_BOOTSTRAP_SERVERS, and in place of ``{brokers}`` in its arguments
+        and in ``env``, which adds to the inherited variables. Its output goes to standard error.
+        Each wait allows 300 s for a start, and raises a RuntimeError at once if the service has ended.
+        A rule with ``then=crash`` kills the service and its children, and starts it again.
+        """
+        _service.run(BINARY, self.console, command, env or {}, cwd)
+
+    def each_fault(
+        self, send: Callable[[int], object], check: Callable[[int], object], *, skip: Iterable[str] = ()
+    ) -> None:
+        """Take the service through each fault that its requests allow. Raise an AssertionError at the first failure.
+
+        Each round calls ``send`` with its number, which begins at 0, waits until idle, and calls ``check``. ``send``
+        must use this broker's ``send``. ``check`` asserts the results of all rounds so far, and is repeated for up to
+        40 s if it fails. The faults are lost responses, rejected writes, redeliveries and, after ``run``, crashes.
+        ``skip`` has the names of faults to leave out, and the variable ONCELOG_FAULT selects a single one.
+        """
+        options = {"skip": [skip] if isinstance(skip, str) else list(skip), "only": os.environ.get("ONCELOG_FAULT", "")}
+        step = json.loads(
+            ask(self.console, "POST", "/api/rounds", json.dumps(options).encode(), socket_timeout=math.inf)
+        )
+        path = f"/api/rounds/{step['id']}"
+        failure = None
+        try:
+            while True:
+                if progress := step.get("progress"):
+                    _runners.displays[-1](f"oncelog: {progress}")
+                if step["do"] not in {"send", "check"}:
+                    break
+                failure = _rounds.call(step["do"], send if step["do"] == "send" else check, step["round"])
+                step = json.loads(ask(self.console, "POST", path, _rounds.outcome_of(failure), socket_timeout=math.inf))
+        except BaseException:
+            with suppress(OSError, RuntimeError):  # the error that has ended the rounds says more
+                ask(self.console, "DELETE", path, socket_timeout=5)
+            raise
+        if step["do"] != "pass":
+            raise AssertionError(step["report"]) from failure
 
     def fault(self, rule: str) -> None:
         """Inject a fault, such as ``lose-response api=Produce topic=receipts``, until the test's body ends.
@@ -206,6 +254,7 @@ def start(*flags: str) -> Iterator[Broker]:
                 yield broker
         finally:
             _reads.end(broker.console)
+            _service.end(broker.console)
             if _cleanup_timeout(broker.console):
                 process.kill()
 

@@ -1,4 +1,4 @@
-"""The process of a broker, which lives as long as the process that has started it."""
+"""The process of a broker or of ``oncelog run``, which lives as long as the process that has started it."""
 
 import os
 import subprocess
@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-# Seconds that the broker may take to stop before it is killed.
+# Seconds that the process may take to stop before it is killed.
 _STOP_TIME = 30
 
 _running: set[subprocess.Popen[bytes]] = set()
@@ -14,7 +14,7 @@ _running: set[subprocess.Popen[bytes]] = set()
 
 @contextmanager
 def run(command: list[str]) -> Iterator[subprocess.Popen[bytes]]:
-    """Run a broker until the block ends. Ctrl-C in the terminal does not reach it, because a test can handle that."""
+    """Run oncelog until the block ends. Ctrl-C in the terminal does not reach it, because a test can handle that."""
     if sys.platform == "win32":
         group = subprocess.CREATE_NEW_PROCESS_GROUP
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, creationflags=group)
@@ -30,7 +30,7 @@ def run(command: list[str]) -> Iterator[subprocess.Popen[bytes]]:
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:
-    """End the broker, and kill it if it takes too long."""
+    """End the process, and kill it if it takes too long."""
     assert process.stdin
     process.stdin.close()
     if sys.platform != "win32":  # a fork in C code keeps the standard input open; on Windows, terminate would kill
@@ -43,7 +43,7 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
 
 
 def _release_all() -> None:
-    """Close a forked worker's copies of the brokers' standard input, which would let them outlive their owner."""
+    """Close a forked worker's copies of the processes' standard input, which would let them outlive their owner."""
     while _running:
         if pipe := _running.pop().stdin:
             pipe.close()

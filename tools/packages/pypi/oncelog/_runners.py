@@ -1,8 +1,10 @@
-"""Finds the test that is adding a rule, and the end of its body."""
+"""What depends on the test runner: when a rule or a service ends, what a failure is, and where progress is shown."""
 
 import sys
 import threading
+import traceback
 from collections.abc import Callable
+from contextlib import ExitStack
 from functools import partial
 from types import FrameType
 from typing import Any
@@ -14,6 +16,12 @@ type Check = Callable[[], list[str]]
 
 pytest_takes_rules: bool | None = None
 """Whether pytest is in the setup or the body of a test. It is None without oncelog's plugin, which ends such rules."""
+
+pytest_scopes: list[ExitStack] = []
+"""The cleanups of the test and the fixtures that pytest is running, innermost last."""
+
+displays: list[Callable[[str], None]] = [lambda line: print(line, file=sys.stderr, flush=True)]
+"""The last one shows a line of progress at once."""
 
 _OUTSIDE_OF_TEST = "a fault ends with the body of its test, so add it in the test or in its setup"
 _UNITTEST = {"unittest.case", "unittest.suite", "unittest.main"}
@@ -27,7 +35,7 @@ def find_scope() -> Callable[[Check], None]:
     """
     __tracebackhide__ = True
     stack = _stack_of_runner()
-    calls = {frame.f_code.co_qualname: frame for frame in reversed(stack) if _module(frame) in _UNITTEST}
+    calls = _calls_of_unittest(stack)
     if run := calls.get("TestCase.run"):
         if not any(
             frame.f_back is run and frame.f_code.co_name in {"_callSetUp", "_callTestMethod"} for frame in stack
@@ -45,6 +53,41 @@ def find_scope() -> Callable[[Check], None]:
     raise RuntimeError(_OUTSIDE_OF_TEST)
 
 
+def find_cleanup() -> Callable[[Callable[[], None]], object]:
+    """Return a function that adds a cleanup to the current test, fixture, class or module.
+
+    That function does nothing if no test runner is running. Raise a RuntimeError if nothing would run the cleanup.
+    """
+    __tracebackhide__ = True
+    if pytest_scopes:
+        return pytest_scopes[-1].callback
+    stack = _stack_of_runner()
+    calls = _calls_of_unittest(stack)
+    if run := calls.get("TestCase.run"):
+        return partial(run.f_locals["self"].addCleanup)
+    if set_up := calls.get("TestSuite._handleClassSetUp"):
+        return partial(set_up.f_locals["test"].addClassCleanup)
+    if "TestSuite._handleModuleFixture" in calls:
+        return partial(sys.modules["unittest"].addModuleCleanup)
+    if not stack:
+        return lambda _: None
+    if pytest_takes_rules is None and not calls:
+        raise RuntimeError("a service ends with its test, which needs oncelog's plugin: run pytest with -p oncelog")
+    raise RuntimeError("a service ends with its test, so run it in the test or in its setup")
+
+
+def is_failure(error: BaseException) -> bool:
+    """Return whether an error is a failed assertion or an ordinary exception, and no skip, interrupt or timeout."""
+    if any(_module(frame) == "pytest_timeout" for frame, _ in traceback.walk_tb(error.__traceback__)):
+        return False
+    name = type(error).__name__  # the runners need not be installed
+    return name not in {"SkipTest", "Exit", "BdbQuit"} if isinstance(error, Exception) else name == "Failed"
+
+
+def _calls_of_unittest(stack: list[FrameType]) -> dict[str, FrameType]:
+    return {frame.f_code.co_qualname: frame for frame in reversed(stack) if _module(frame) in _UNITTEST}
+
+
 def _stack_of_runner() -> list[FrameType]:
     """Return the frames of the thread that runs the tests, innermost first. The list is empty without a runner."""
     stacks = {thread: _stack(frame) for thread, frame in sys._current_frames().items()}
@@ -52,7 +95,7 @@ def _stack_of_runner() -> list[FrameType]:
     if threading.get_ident() in runners:
         return runners[threading.get_ident()]
     if len(runners) > 1 and pytest_takes_rules is None:
-        raise RuntimeError("several tests are running; call fault in the thread of the test that the rule belongs to")
+        raise RuntimeError("several tests are running; call fault and run in the thread of their test")
     return next(iter(runners.values()), [])
 
 

@@ -1,10 +1,12 @@
 """Requests to the broker's HTTP API, which docs/reference/api.md describes."""
 
 import json
+import math
 import re
 import traceback
 import warnings
 from base64 import b64decode
+from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import datetime
 from http.client import HTTPConnection
@@ -29,11 +31,20 @@ class Record:
 
 # The pages whose latest request has timed out.
 _unresponsive: set[str] = set()
+# What ends each running service, and the console of its broker. That broker prolongs a wait by the service's starts.
+_services: dict[ExitStack, str] = {}
 
 
 def _cleanup_timeout(console: str) -> float | None:
     """Return a short timeout if the broker hangs, so that it does not hold back the failure of a test."""
     return 1 if console in _unresponsive else None
+
+
+def require_console(console: str) -> None:
+    """Raise a RuntimeError if a broker has no HTTP API."""
+    __tracebackhide__ = True
+    if not console:
+        raise RuntimeError("sends, waits, resets and faults need the web console: start the broker without --headless")
 
 
 def ask(
@@ -48,18 +59,19 @@ def ask(
 ) -> bytes:
     """Send a request to the console of a broker, and return the response.
 
-    The broker ends a wait after ``timeout`` seconds. With ``socket_timeout``, this process ends the request instead.
+    The broker ends a wait after ``timeout`` seconds. With ``socket_timeout``, this process ends the request instead,
+    unless that is infinite.
     """
     __tracebackhide__ = True
-    if not console:
-        raise RuntimeError("sends, waits, resets and faults need the web console: start the broker without --headless")
+    require_console(console)
     page = urlsplit(console)
     query = {name: _parameter(name, value) for name, value in query.items() if value is not None}
     if method == "GET" and socket_timeout is None:
         query["timeout"] = f"{timeout:f}s"
     token = parse_qs(page.query).get("token")  # if clients must log in
     headers = {"Authorization": f"Bearer {token[0]}"} if token else {}
-    connection = HTTPConnection(page.netloc, timeout=socket_timeout or timeout + 10)
+    is_unlimited = socket_timeout == math.inf or (path in _WAITS and console in _services.values())
+    connection = HTTPConnection(page.netloc, timeout=None if is_unlimited else socket_timeout or timeout + 10)
     try:
         connection.request(method, f"{path}?{urlencode(query)}", body, headers)
         response = connection.getresponse()

@@ -1,6 +1,8 @@
-"""The pytest fixture, and the hooks that end faults with the test or the fixture that has added them."""
+"""The pytest fixture, and the hooks that end faults and services with the test or the fixture that has added them."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
+from functools import partial
 from typing import Any
 from unittest import TestCase
 
@@ -52,6 +54,29 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "oncelog(*flags): flags of oncelog dev for the broker of the fixture kafka")
     outer, _runners.pytest_takes_rules = _runners.pytest_takes_rules, False  # a test can run pytest in its own process
     config.add_cleanup(lambda: setattr(_runners, "pytest_takes_rules", outer))
+    _runners.displays.append(partial(_show, config))
+    config.add_cleanup(partial(_runners.displays.remove, _runners.displays[-1]))
+
+
+def _show(config: pytest.Config, line: str) -> None:
+    """Show a line at once, although pytest captures the output of the test."""
+    if not config.pluginmanager.has_plugin("terminalreporter"):
+        return
+    capture = config.pluginmanager.get_plugin("capturemanager")
+    with capture.global_and_fixture_disabled() if capture else nullcontext():
+        terminal = config.get_terminal_writer()
+        terminal.write(f"\n{line}\n" if terminal.width_of_current_line else f"{line}\n", flush=True)
+
+
+@contextmanager
+def _scope(add_finalizer: Callable[[Callable[[], None]], None]) -> Iterator[None]:
+    """Let a finalizer end the services that are started in the block."""
+    _runners.pytest_scopes.append(ExitStack())
+    add_finalizer(_runners.pytest_scopes[-1].close)
+    try:
+        yield
+    finally:
+        _runners.pytest_scopes.pop()
 
 
 @pytest.hookimpl(specname="pytest_runtest_setup", hookwrapper=True, tryfirst=True)
@@ -63,13 +88,21 @@ def pytest_take_rules() -> Iterator[None]:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_fixture_setup(fixturedef: "pytest.FixtureDef[Any]") -> Iterator[None]:  # noqa: UP037 (pytest 7 lacks it)
-    """Let the rules of a fixture for several tests last until that fixture ends."""
+    """Let the rules of a fixture for several tests last until that fixture ends, and the services of any fixture."""
     before = _faults.active()
-    yield
+    with _scope(fixturedef.addfinalizer):
+        yield
     added = [rule for rule in _faults.active() if rule not in before and rule not in _shared]
     if added and fixturedef.scope != "function":
         _shared.update(added)
         fixturedef.addfinalizer(lambda: _faults.check(added))
+
+
+@pytest.hookimpl(specname="pytest_runtest_call", hookwrapper=True)
+def pytest_own_services(item: pytest.Item) -> Iterator[None]:
+    """End the services of a test's body after its report, and before its fixtures."""
+    with _scope(item.addfinalizer):
+        yield
 
 
 @pytest.hookimpl(specname="pytest_runtest_call", tryfirst=True)
