@@ -1,4 +1,5 @@
 // Requests to the broker's HTTP API, which docs/reference/api.md describes.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -31,15 +32,42 @@ export function cleanUpTimeout(console: string): number {
   return unresponsive.has(console) ? 1000 : 0
 }
 
+// eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
+const { nextTick } = process
+
+/** Runs a request with the real nextTick, which Node's HTTP client needs. A test may leave its fake timers to its teardown. */
+export async function withRealTicks(request: () => Promise<void>): Promise<void> {
+  const own: unknown = Reflect.get(process, 'nextTick')
+  process.nextTick = nextTick
+  try {
+    await request()
+  } finally {
+    if (own !== nextTick) Reflect.set(process, 'nextTick', own)
+  }
+}
+
+/** Sends a request that ends a rule or the rounds. It has its own timeout, because none of a test runner applies to it. */
+export async function askToEnd(console: string, method: string, path: string, query: Record<string, string>): Promise<void> {
+  await ask(console, method, path, query, undefined, cleanUpTimeout(console) || 60_000)
+}
+
+/** Cancels the requests of eachFault and of its callbacks, which would otherwise reach the broker during the next test. */
+export const cancellation = new AsyncLocalStorage<AbortSignal>()
+
+/** Throws an error if the broker has no console. */
+export function requireConsole(console: string): void {
+  if (console === '') throw new Error('sends, waits, resets, faults and services need the web console: start the broker without --headless')
+}
+
 /** Sends a request to the page of a broker, and returns the response. It fails if the broker is silent for timeout milliseconds. */
 export async function ask(
   console: string, method: string, path: string, query: Partial<Record<string, string | number>>, body?: Buffer | string, timeout = 0
 ): Promise<string> {
-  if (console === '') throw new Error("sends, waits, resets and faults need the web console: start the broker without --headless")
+  requireConsole(console)
   const url = new URL(path, console)
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, String(value))
   const token = new URL(console).searchParams.get('token') // if clients must log in
-  const asking = request(url, { method, headers: token === null ? {} : { authorization: `Bearer ${token}` } })
+  const asking = request(url, { method, signal: cancellation.getStore(), headers: token === null ? {} : { authorization: `Bearer ${token}` } })
   if (timeout > 0) {
     asking.setTimeout(timeout, () => {
       unresponsive.add(console)

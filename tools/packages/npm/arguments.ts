@@ -9,13 +9,17 @@ interface Signature {
   usage: string
   parameters: Check[]
   /** The check for each further argument. By default, there must be none. */
-  rest?: Check
+  rest?: (argument: unknown, isLast: boolean) => boolean
 }
 
 const isAbsent: Check = argument => argument === undefined
 const isAny: Check = () => true
 /** `forEach` and the hooks of test runners pass further arguments to a callback, but never a text. */
 const isNoText: Check = argument => typeof argument !== 'string'
+const isText: Check = argument => typeof argument === 'string'
+const isWord: Check = argument => isText(argument) || Number.isFinite(argument)
+/** The body of a generator would never run. */
+const isStep: Check = argument => typeof argument === 'function' && !types.isGeneratorFunction(argument)
 
 /** Reports whether an argument is an object literal, also one from another realm, as in Jest. */
 function isPlain(argument: unknown): argument is Record<string, unknown> {
@@ -54,7 +58,21 @@ function hook(usage: string, fields: Record<string, Check> = {}): Signature {
   return { usage, parameters: [argument => isOfRunner(argument) || options(fields)(argument)], rest: isNoText }
 }
 
+const isRunOptions = options({
+  env: env => isAbsent(env) || isPlain(env) && Object.values(env).every(isWord),
+  cwd: cwd => isAbsent(cwd) || isText(cwd) || cwd instanceof URL
+})
+
 const signatures = {
+  run: {
+    usage: "run('node', 'service.js', { env, cwd }), with texts or numbers as arguments and variables",
+    parameters: [isText],
+    rest: (argument, isLast) => isWord(argument) || isLast && isPlain(argument) && isRunOptions(argument)
+  },
+  eachFault: {
+    usage: 'eachFault(send, check, { skip }), with two functions that are no generators',
+    parameters: [isStep, isStep, options({ skip: skip => [skip ?? []].flat().every(isText) })]
+  },
   problems: { usage: 'problems({ since })', parameters: [options({ since: isAny })] },
   waitUntilIdle: hook('waitUntilIdle({ timeout }), which takes no names', { timeout: isAny }),
   waitFor: {
@@ -71,7 +89,7 @@ const signatures = {
   reset: hook('reset() or reset({ fixture })', { fixture: isAny })
 } satisfies Record<string, Signature>
 
-type Methods = Record<keyof typeof signatures, (...given: never[]) => Promise<unknown>>
+type Methods = Record<keyof typeof signatures, (...given: never) => Promise<unknown>>
 
 /** Returns a copy of a broker whose methods reject with a TypeError if they cannot use an argument. */
 export function checked<Broker extends Methods>(broker: Broker): Broker {
@@ -80,7 +98,8 @@ export function checked<Broker extends Methods>(broker: Broker): Broker {
     // A proxy keeps the length of the function, by which Jest and Mocha decide whether a hook takes a callback.
     Reflect.set(copy, name, new Proxy(broker[name as keyof Methods], {
       apply(method, self, given: unknown[]): unknown {
-        const wrong = given.findIndex((argument, i) => !(parameters.at(i) ?? rest)(argument))
+        const all = Array.from({ length: Math.max(given.length, parameters.length) }, (_, i) => given[i])
+        const wrong = all.findIndex((argument, i) => !(parameters.at(i) ?? rest)(argument, i === all.length - 1))
         if (wrong < 0) return Reflect.apply(method, self, given)
         return Promise.reject(new TypeError(`${name} cannot use the argument ${inspect(given[wrong])}: write ${usage}`))
       }

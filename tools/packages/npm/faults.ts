@@ -1,24 +1,7 @@
 // The fault rules that this process has added to one broker.
-import { ask, cleanUpTimeout } from './api'
+import { ask, askToEnd, withRealTicks } from './api'
 import { settle } from './outcomes'
 import { atEndOfBody } from './runners'
-
-/** Milliseconds that the broker may take to end a rule. No timeout of a test runner applies to that request. */
-const endTimeout = 60_000
-
-// eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
-const { nextTick } = process
-
-/** Runs a request with the real nextTick, which Node's HTTP client needs. A test may leave its fake timers to its teardown. */
-async function withRealTicks(request: () => Promise<void>): Promise<void> {
-  const own: unknown = Reflect.get(process, 'nextTick')
-  process.nextTick = nextTick
-  try {
-    await request()
-  } finally {
-    if (own !== nextTick) Reflect.set(process, 'nextTick', own)
-  }
-}
 
 /** The active rules of the broker whose page is at an address. */
 export class Faults {
@@ -61,6 +44,6 @@ export class Faults {
   }
 
   private async askToEnd(id: string, query: Record<string, string>): Promise<void> {
-    await ask(this.console, 'POST', `/api/faults/${id}/end`, query, undefined, cleanUpTimeout(this.console) || endTimeout)
+    await askToEnd(this.console, 'POST', `/api/faults/${id}/end`, query)
   }
 }

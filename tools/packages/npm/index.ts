@@ -1,19 +1,17 @@
 /** A Kafka-compatible broker for your tests, without Docker. */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
-import { Socket } from 'node:net'
-import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
 import { ask, cleanUpTimeout, recordsOf, type Header, type StoredRecord } from './api'
 import { checked } from './arguments'
+import { launch } from './child'
 import { Faults } from './faults'
 import { Problems } from './problems'
-import { program } from './program'
 import { Reads } from './reads'
+import { eachFault, type Step } from './rounds'
 import { lineOf, type NewRecord } from './send'
+import { Services, type RunOptions } from './services'
 
-export type { Header, NewRecord, StoredRecord }
+export type { Header, NewRecord, RunOptions, Step, StoredRecord }
 
 /** How long to wait. */
 export interface Patience {
@@ -42,6 +40,20 @@ export interface Broker {
    * Node's test runner, Vitest, Jest and Mocha show this text automatically when a test fails.
    */
   problems(during?: { since?: number }): Promise<string>
+  /**
+   * Starts the service under test, as in `run('node', 'service.js')`. The service gets the broker's address in KAFKA_BOOTSTRAP_SERVERS,
+   * and in place of `{brokers}` in its arguments and in `env`. Its output goes to standard error. It ends, with its children, when the
+   * test ends; from a hook that precedes all tests of a suite, when that suite ends; and at the latest with the broker.
+   * Each wait allows 300 s for a start, and fails at once if the service has ended. A rule with `then=crash` kills and restarts it.
+   */
+  run(program: string, ...rest: (string | number)[] | [...(string | number)[], RunOptions]): Promise<void>
+  /**
+   * Takes the service through each fault that its requests allow, and rejects with a report at the first that it does not survive.
+   * Each round calls `send` with its number, which begins at 0, waits until idle, and calls `check`. `send` must use the broker's `send`.
+   * `check` throws unless the results of all rounds so far are right, and is then repeated for up to 40 s. Crashes need `run`.
+   * `skip` has the names of faults to leave out, and the variable ONCELOG_FAULT selects one. Give the test a timeout of several minutes.
+   */
+  eachFault(send: Step, check: Step, options?: { skip?: string | readonly string[] }): Promise<void>
   /**
    * Writes records, or values without a key, and waits until all are acknowledged.
    * Fault rules for requests do not apply to these writes.
@@ -114,9 +126,6 @@ interface Banner {
 // The proxy that injects faults needs the page, and it would change what these flags set up.
 const withoutFaults = /^--(headless|tls|user|config)(=|$)|^-c|listeners *=/
 
-// Ctrl-C must not reach the broker, because a test can handle it. On Windows, windowsHide gives the broker its own console.
-const awayFromTerminal = { detached: process.platform !== 'win32', windowsHide: true }
-
 /**
  * Starts an empty broker on free ports, and waits until it is ready.
  *
@@ -124,24 +133,18 @@ const awayFromTerminal = { detached: process.platform !== 'win32', windowsHide: 
  */
 export async function start(...flags: string[]): Promise<Broker> {
   const proxy = flags.some(flag => withoutFaults.test(flag)) ? [] : ['--faults']
-  const command = ['dev', '--until-eof', '--isolated', '--verbose', '--port', '0', '-o', 'json', ...proxy, ...flags]
-  const broker = spawn(program(), command, awayFromTerminal)
-  const ended = once(broker, 'close')
   let log = ''
-  broker.stderr.setEncoding('utf8').on('data', (text: string) => { log += text })
-
-  const banner = await Promise.race([once(createInterface(broker.stdout), 'line'), ended.then(() => undefined)])
+  const broker = launch('dev', ['--isolated', '--verbose', '--port', '0', ...proxy, ...flags], text => { log += text })
+  const banner = await broker.firstLine
   if (banner === undefined) throw new Error(`oncelog did not start:\n${log}`)
-  broker.on('close', code => { if (code) process.stderr.write(log) })
-  // A test that forgets to stop its broker can end all the same.
-  const handles = [broker, ...broker.stdio.filter(stream => stream instanceof Socket)]
-  for (const handle of handles) handle.unref()
+  void broker.ended.then(code => { if (code) process.stderr.write(log) })
 
-  const { bootstrap, console = '', pid, schema_registry: registry, warnings = [] } = JSON.parse(banner[0] as string) as Banner
+  const { bootstrap, console = '', pid, schema_registry: registry, warnings = [] } = JSON.parse(banner) as Banner
   for (const warning of warnings) process.emitWarning(warning, 'OncelogWarning')
   const faults = new Faults(console)
   const reads = new Reads(console)
   const problems = new Problems(console)
+  const services = new Services(console)
   problems.watch()
   const own = {
     bootstrap, console, pid,
@@ -149,22 +152,23 @@ export async function start(...flags: string[]): Promise<Broker> {
     problems: ({ since }: { since?: number } = {}) => problems.list(since),
     fault: (rule: string) => faults.add(rule),
     endFaults: () => faults.endEarly(),
+    run: (...given: Parameters<Broker['run']>) => services.run(given),
+    eachFault: (send: Step, check: Step, { skip }: { skip?: string | readonly string[] } = {}) =>
+      eachFault(console, { send, check }, [skip ?? []].flat()),
     async stop() {
       try {
         await problems.end()
         await faults.end()
       } finally {
         await reads.end()
-        for (const handle of handles) handle.ref()
-        broker.stdin.end()
-        if (cleanUpTimeout(console) > 0) broker.kill('SIGKILL')
-        await ended
+        await services.end()
+        await broker.stop(cleanUpTimeout(console) > 0)
       }
     },
     [Symbol.asyncDispose]: (): Promise<void> => own.stop()
   }
   // It is not enumerable, so that a broker without a registry can be copied and printed.
-  const kafka = Object.defineProperty(checked({ ...own, ...requestsTo(console, reads, problems) }), 'schemaRegistry', {
+  const kafka = Object.defineProperty(checked({ ...own, ...requestsTo(console, reads, problems, services) }), 'schemaRegistry', {
     get(): string {
       if (registry === undefined) throw new Error("this broker has no schema registry: use oncelog.start('--schema-registry')")
       return registry
@@ -181,7 +185,9 @@ export async function start(...flags: string[]): Promise<Broker> {
 type Requests = Pick<Broker, 'send' | 'waitUntilIdle' | 'waitFor' | 'waitForTransaction' | 'waitForHit' | 'records' | 'clock' | 'clear' | 'reset'>
 
 /** Returns the methods of a broker that each send one request to its page. */
-function requestsTo(console: string, reads: Reads, problems: Problems): Requests {
+function requestsTo(console: string, reads: Reads, problems: Problems, services: Services): Requests {
+  // After a reset or a clear in a teardown, the test's service could still write records, which the next test would find.
+  const endServices = () => services.end(scope => scope.bodyEnded)
   return {
     async send(topic, ...records) {
       await ask(console, 'POST', '/api/send', {}, records.map(record => lineOf(topic, record)).join('\n'))
@@ -211,10 +217,12 @@ function requestsTo(console: string, reads: Reads, problems: Problems): Requests
     async clear() {
       await problems.explainFailed()
       await reads.end() // while the records that the test has missed are still there
+      await endServices()
       await ask(console, 'POST', '/api/clear', {})
     },
     async reset({ fixture } = {}) {
       await problems.explainFailed()
+      await endServices()
       if (fixture === undefined) await ask(console, 'POST', '/api/reset', {})
       // With keep_times, the broker refuses an empty file.
       else await ask(console, 'POST', '/api/reset', { keep_times: 'false' }, await readFixture(fixture))

@@ -1,5 +1,5 @@
 // Follows the tests of Jest by the events of its runner, jest-circus.
-import { begin, end, endBody, onlyTest, type Runner } from './outcomes'
+import { begin, end, endBody, innermostSuite, onlyTest, runAll, suites, type Runner } from './outcomes'
 
 interface JestTest {
   errors: unknown[]
@@ -7,6 +7,8 @@ interface JestTest {
 }
 
 type Handler = (event: { name: string, test?: JestTest }) => Promise<void>
+
+const concurrent = new Set<JestTest>()
 
 /** Returns Jest, if this package is loaded in the sandbox of a test file, and Jest has set up its runner there. */
 export function findJest(): Runner | undefined {
@@ -17,11 +19,14 @@ export function findJest(): Runner | undefined {
   handlers.push(handle)
   const { currentlyRunningTest } = Reflect.get(globalThis, stateKey) as { currentlyRunningTest: JestTest | null }
   if (currentlyRunningTest !== null) follow(currentlyRunningTest)
-  return { current: onlyTest }
+  return { current: onlyTest, suite: () => concurrent.size > 0 ? undefined : innermostSuite() }
 }
 
 const handle: Handler = async ({ name, test }) => {
+  if (name === 'run_describe_start') suites.push({ cleanups: [] })
+  if (name === 'run_describe_finish') await runAll(suites.pop()?.cleanups ?? [])
   if (test === undefined) return
+  if (name === 'test_done') concurrent.delete(test)
   try {
     if (name === 'test_started') follow(test)
     if (name === 'test_fn_success' || name === 'test_fn_failure') await endBody(test)
@@ -32,6 +37,9 @@ const handle: Handler = async ({ name, test }) => {
 }
 
 function follow(test: JestTest): void {
-  if (test.concurrent) return // Jest does not show which of its concurrent tests is the caller
+  if (test.concurrent) {
+    concurrent.add(test) // Jest does not show which of these is the caller
+    return
+  }
   begin(test, { failed: () => test.errors.length > 0, skipped: () => false, show: text => test.errors.push({ message: text, stack: text }) })
 }

@@ -1,5 +1,5 @@
 // Follows the tests of Mocha. It wraps methods of Mocha's runner, because a hook cannot fail just its test, nor precede a suite's hooks.
-import { begin, end, endBody, onlyTest, outsideOfTest, type Runner } from './outcomes'
+import { begin, end, endBody, innermostSuite, onlyTest, outsideOfTest, runAll, suites, type Runner } from './outcomes'
 
 interface MochaTest {
   state?: string
@@ -11,6 +11,8 @@ type Done = (error?: unknown, suite?: unknown) => void
 
 interface MochaRunner {
   test: MochaTest
+  /** Runs one kind of hooks of the current suite, even if it has none. */
+  hook: (this: MochaRunner, name: string, done: Done) => void
   /** Runs the beforeEach hooks of the test. */
   hookDown: (this: MochaRunner, name: string, done: Done) => void
   runTest: (this: MochaRunner, done: Done) => void
@@ -26,14 +28,18 @@ export function findMocha(): Runner | undefined {
   const file = Object.keys(require.cache).find(name => /[\\/]mocha[\\/]lib[\\/]mocha\.c?js$/.test(name))
   if (file === undefined) return undefined
   const { Runner } = require.cache[file]?.exports as { Runner?: { prototype: Partial<MochaRunner> } }
-  const { hookDown, runTest, hookUp } = Runner?.prototype ?? {}
-  if (Runner === undefined || !hookDown || !runTest || !hookUp) return undefined
-  Object.assign(Runner.prototype, wrap({ hookDown, runTest, hookUp }))
-  return { current: () => onlyTest(`${outsideOfTest}, and import oncelog before that test begins`) }
+  const { hook, hookDown, runTest, hookUp } = Runner?.prototype ?? {}
+  if (Runner === undefined || !hook || !hookDown || !runTest || !hookUp) return undefined
+  Object.assign(Runner.prototype, wrap({ hook, hookDown, runTest, hookUp }))
+  return { current: () => onlyTest(`${outsideOfTest}, and import oncelog before that test begins`), suite: innermostSuite }
 }
 
-function wrap({ hookDown, runTest, hookUp }: Omit<MochaRunner, 'test'>): Omit<MochaRunner, 'test'> {
+function wrap({ hook, hookDown, runTest, hookUp }: Omit<MochaRunner, 'test'>): Omit<MochaRunner, 'test'> {
   return {
+    hook(name, done) {
+      if (name === 'beforeAll') suites.push({ cleanups: [] })
+      hook.call(this, name, name === 'afterAll' ? error => { after(runAll(suites.pop()?.cleanups ?? []), () => { done(error) }) } : done)
+    },
     hookDown(name, done) {
       follow(this.test)
       hookDown.call(this, name, done)

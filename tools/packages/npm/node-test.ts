@@ -1,7 +1,7 @@
 // Follows the tests of Node's test runner.
 import { executionAsyncResource } from 'node:async_hooks'
 import type { SuiteContext, TestContext } from 'node:test'
-import { begin, end, endBody, outsideOfTest, running, type Runner, type Test } from './outcomes'
+import { begin, end, endBody, outsideOfTest, runAll, running, type Runner, type Scope, type Test } from './outcomes'
 
 type Module = typeof import('node:test')
 type Context = TestContext & { error?: unknown }
@@ -13,6 +13,11 @@ interface Internal {
   skipped: boolean
   hooks: { afterEach: { run(given: { ctx: Context }): Promise<void> }[], ownAfterEachCount: number }
   fail(error: unknown): void
+  /** Only a hook has a type, and the test or suite that has defined it. */
+  hookType?: string
+  parentTest?: Internal
+  reportedType: string
+  runHook: (this: Internal, name: string, given: unknown) => Promise<void>
 }
 
 const internals = new WeakMap<Context, Internal>()
@@ -24,7 +29,7 @@ export function findNodeTest(): Runner | undefined {
   const { moduleLoadList = [] } = process as { moduleLoadList?: string[] }
   if (!moduleLoadList.includes('NativeModule test')) return undefined
   const module = process.getBuiltinModule('node:test')
-  return { current: () => current(module) }
+  return { current: () => current(module), suite: () => suite(module) }
 }
 
 /** Follows each test of `node --test` from its start, so that it can be explained. Call it only while no test runs. */
@@ -57,6 +62,19 @@ function current({ before, getTestContext }: Module): Test {
   if (parent === null || owner !== context && parent.concurrency > 1) throw new Error(outsideOfTest)
   checkFirst(parent)
   return running.get(context) ?? follow(context)
+}
+
+function suite({ before, getTestContext }: Module): Scope | undefined {
+  let caller = undefined as Internal | undefined
+  if (getTestContext() !== undefined) before(() => { caller = (executionAsyncResource() as Partial<Internal>).parentTest })
+  const scope = { cleanups: [] }
+  if (caller === undefined) return scope // the tests are still being defined
+  const { hookType, parentTest: owner } = caller
+  if (owner === undefined || hookType?.endsWith('Each')) return undefined
+  if (owner.reportedType !== 'suite') return owner.parent === null ? scope : undefined // the root ends with the process
+  const { runHook } = owner // a further after hook would be skipped if an earlier one fails
+  owner.runHook = (name, given) => runHook.call(owner, name, given).finally(() => runAll(name === 'after' ? scope.cleanups : []))
+  return scope
 }
 
 function internalOf(context: Context): Internal {

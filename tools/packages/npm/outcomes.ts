@@ -3,8 +3,15 @@ import { performance } from 'node:perf_hooks'
 
 export type Hook = () => Promise<void>
 
+/** A test or a suite. */
+export interface Scope {
+  /** These run last when it ends. They must not fail. */
+  readonly cleanups: Hook[]
+  bodyEnded?: boolean
+}
+
 /** A test that has begun. */
-export interface Test {
+export interface Test extends Scope {
   /** When its setup began, in milliseconds since 1970. */
   readonly start: number
   /** Whether another test has run at the same time. */
@@ -30,6 +37,8 @@ export interface Runner {
   follow?(): void
   /** Returns the caller's test. If the runner does not show its end, it throws an error that says what to change. */
   current(): Test
+  /** Returns the caller's suite, or undefined if the caller can be a test or one of its hooks. */
+  suite(): Scope | undefined
 }
 
 export const outsideOfTest = 'a fault ends with the body of its test, so add it in beforeEach, or in a test that does not run concurrently'
@@ -53,7 +62,8 @@ export function onlyTest(message = outsideOfTest): Test {
 
 /** Adds a test to the running ones. */
 export function begin(key: object, details: Pick<Test, 'failed' | 'skipped' | 'show'> & Partial<Test>): Test {
-  const test = { start: performance.timeOrigin + elapsed(), overlapped: false, checks: [], bodyEnded: false, hooks: [], ...details }
+  const start = performance.timeOrigin + elapsed()
+  const test = { start, overlapped: false, checks: [], bodyEnded: false, hooks: [], cleanups: [], ...details }
   running.set(key, test)
   const tests = innermost()
   if (tests.length > 1) for (const one of tests) one.overlapped = true
@@ -74,10 +84,21 @@ export async function end(key: object): Promise<void> {
   try {
     await endBody(key)
   } finally {
-    const hooks = running.get(key)?.hooks ?? []
+    const { hooks = [], cleanups = [] } = running.get(key) ?? {}
     running.delete(key)
     await runAll(hooks)
+    await runAll(cleanups)
   }
+}
+
+/** The running suites of Jest or Mocha, with the innermost last. It lacks those that began before this package was loaded. */
+export const suites: Scope[] = []
+
+/** Returns the innermost of the suites, unless a test runs. */
+export function innermostSuite(): Scope | undefined {
+  if (running.size > 0) return undefined
+  if (suites.length === 0) suites.push({ cleanups: [] })
+  return suites.at(-1)
 }
 
 /** Runs hooks side by side, and removes them from their list. */

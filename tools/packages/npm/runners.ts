@@ -2,7 +2,7 @@
 import { findJest } from './jest'
 import { findMocha } from './mocha'
 import { findNodeTest, followNodeTests } from './node-test'
-import { innermost, outsideOfTest, runAll, type Hook, type Runner, type Test } from './outcomes'
+import { innermost, outsideOfTest, runAll, type Hook, type Runner, type Scope, type Test } from './outcomes'
 import { findVitest } from './vitest'
 
 // Node's runner is not kept here, because the tests of other runners can load node:test for its mocks.
@@ -36,6 +36,15 @@ export async function atEndOfTest(hook: Hook): Promise<void> {
   else (test?.hooks ?? waiting).push(hook)
 }
 
+/** Returns the caller's test or suite. In a script, it returns a scope that never ends. It throws if it cannot find the end. */
+export function currentScope(): Scope {
+  try {
+    return currentRunner()?.suite() ?? currentTest() ?? { cleanups: [] }
+  } catch (error) {
+    throw new Error(`run must find the end of its test, as fault must: ${(error as Error).message}`)
+  }
+}
+
 function followRunner(): Runner | undefined {
   found ??= findJest() // Jest loads setupFiles before its runner
   found?.follow?.()
@@ -44,8 +53,13 @@ function followRunner(): Runner | undefined {
 
 /** Returns the caller's test, or undefined in a script without a test runner. It throws if it cannot find the end of the test. */
 function currentTest(): Test | undefined {
+  return currentRunner()?.current()
+}
+
+/** Returns the test runner, or undefined in a script. It throws if there is one whose tests it cannot follow. */
+function currentRunner(): Runner | undefined {
   const runner = followRunner()
-  if (runner !== undefined) return runner.current()
+  if (runner !== undefined) return runner
   if (isOutsideOfJestSandbox()) {
     throw new Error('a fault ends with its test, but a test environment or globalSetup of Jest cannot see the tests: ' +
       'start this broker in beforeAll, for example in a file of setupFilesAfterEnv')
@@ -54,7 +68,7 @@ function currentTest(): Test | undefined {
     throw new Error('a fault ends with the body of its test, but oncelog cannot find a test here: ' +
       "add it in a test or in beforeEach, and use Node's test runner, Vitest, Mocha, or Jest 30 or later")
   }
-  return findNodeTest()?.current()
+  return findNodeTest()
 }
 
 function isOutsideOfJestSandbox(): boolean {

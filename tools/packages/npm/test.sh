@@ -23,7 +23,10 @@ snippet js JavaScript >billing.test.mjs
 # The packages are built already, and after a release there is one for each platform.
 snippet sh JavaScript | sed -e '/^make /d' -e "s|~/oncelog/[^ ]*|'$main' '$own'|" | sh -eux
 PATH=$PWD/node_modules/.bin:$PATH "$works"
-cp "$here"/tests/* "$examples/again.test.mjs" .
+cp "$here"/tests/* "$examples"/{again.test,service,sink,sink.test}.mjs .
+sed "s/start(/&'--set', 'oncelog.idle.quiet.ms=100', /" "$examples/service.test.mjs" >service.test.mjs
+node --test run.test.js service.test.mjs ${ALL:+sink.test.mjs} >"$scratch/rounds.log" 2>&1 & # they mostly wait
+rounds=$!
 { grep '^import' billing.test.mjs; snippet js JavaScript faults.md; } >lost.test.mjs
 sed "s/start(/&'--brokers', '3', /" billing.test.mjs >cluster.test.mjs
 { snippet js 'Create a topic with KafkaJS' strict.md; echo 'module.exports = createTopic'; } >create-topic.js
@@ -74,7 +77,21 @@ explains() {
     fi
   done
 }
+# ends_services COMMAND...: runs scopes.js. All its tests must run, and exactly three must fail.
+ends_services() {
+  local failed
+  rm -f scopes.done
+  fails 'the test has ended before eachFault' "$@"
+  failed=$(grep -E '^ *(not ok|●|FAIL|[0-9]+\))' "$scratch/failed.log" | grep -Eo '(fails|passes)_[a-z_]+' | LC_ALL=C sort -u | xargs)
+  if test "$failed" != 'fails_by_its_timeout fails_with_a_service fails_without_await' || test ! -e scopes.done; then
+    cat "$scratch/failed.log" >&2
+    echo "$*: these tests have failed: $failed" >&2
+    return 1
+  fi
+}
 export NO_COLOR=1
+echo "const r = require('node:test'); require('./scopes')(r, (name, timeout, body) => r.it(name, { timeout }, body))" >node.js
+ends_services node --test --test-reporter=tap node.js
 echo "const runner = require('node:test'); require('./failures')(runner)" >node.js
 explains node --test --test-reporter=tap node.js
 echo "const runner = require('node:test'); require('./together')(runner)" >node.js
@@ -84,9 +101,20 @@ shows_notes node --test node.js
 imports="import { start } from 'oncelog'; import concurrent from './concurrent.js'; import hooks from './hooks.js'"
 echo "import * as runner from 'node:test'; $imports; hooks(runner, await start()); concurrent(runner, false)" >node.mjs
 node --test node.mjs
+wait "$rounds" || { cat "$scratch/rounds.log" >&2; exit 1; }
+grep 'oncelog: the service has passed 7 faults' "$scratch/rounds.log"
 test -z "${ALL-}" || npm install --silent --save-dev vitest@5 jest@30 mocha@12
 "$here/../runners/test.sh" npm
 if test -n "${ALL-}"; then
+  echo "require('./scopes')(globalThis, (name, timeout, body) => it(name, body).timeout(timeout))" >mocha.js
+  hooks='before: r.beforeAll, after: r.afterAll }, (name, timeout, body) => r.it(name, body, timeout))'
+  echo "const r = globalThis; require('./scopes')({ ...r, $hooks" >jest.spec.js
+  echo "import * as r from 'vitest'; import scopes from './scopes.js'; scopes({ ...r, $hooks" >vitest.spec.mjs
+  ends_services as_documented mocha mocha.js
+  ends_services as_documented jest jest.spec.js
+  ends_services as_documented vitest vitest.spec.mjs
+  variant service.mjs 's/producer.send.*/&.catch(console.error)/' # loses
+  ONCELOG_FAULT='reject write receipts' fails 'Round 2 has failed after this fault: the broker rejected' node --test service.test.mjs
   echo "require('./failures')({ describe, it, afterEach, before, after })" >mocha.js
   echo "require('./failures')({ describe, it, afterEach, before: beforeAll, after: afterAll })" >jest.spec.js
   echo "import * as v from 'vitest'; import failures from './failures.js'

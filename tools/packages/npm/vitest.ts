@@ -1,5 +1,5 @@
 // Follows the tests of Vitest.
-import { begin, end, endBody, onlyTest, running, type Runner } from './outcomes'
+import { begin, end, endBody, onlyTest, runAll, running, type Runner, type Scope } from './outcomes'
 
 interface Task {
   mode?: string
@@ -12,16 +12,18 @@ interface Task {
 interface TestRunner {
   /** Vitest calls it between a test's body and its afterEach hooks, and fails the test if it fails. */
   onTaskFinished?: (this: TestRunner, task: Task) => unknown
+  onAfterRunSuite?: (this: TestRunner, suite: Task) => unknown
 }
 
 /** The globals of a worker. In the pools vmThreads and vmForks, a CommonJS package cannot import Vitest by its name. */
 const worker = globalThis as {
   __vitest_index__?: { TestRunner?: { prototype: TestRunner } }
-  __vitest_worker__?: { current?: { file?: Task } }
+  __vitest_worker__?: { current?: Task & { file?: Task } }
 }
 
 /** Milliseconds that Vitest must allow for the hooks of a test. */
-const hookTimeout = 10_000
+const hookTimeout = 60_000
+const suites = new WeakMap<Task, Scope>()
 const oldVitest = 'a fault ends with the body of its test, which this Vitest does not show: use Vitest 4.1 or later'
 const concurrentTest = 'a fault ends with its test, but Vitest does not show which of its concurrent tests has added it: ' +
   'remove .concurrent, or give this test and its suites the option { concurrent: false }'
@@ -30,7 +32,7 @@ const concurrentTest = 'a fault ends with its test, but Vitest does not show whi
 export function findVitest(): Runner | undefined {
   if (process.env.VITEST === undefined) return undefined
   const prototype = worker.__vitest_index__?.TestRunner?.prototype
-  if (prototype !== undefined) followBodies(prototype)
+  if (prototype !== undefined) followEnds(prototype)
   return {
     follow() { followTask(currentFile() ?? {}) },
     current() {
@@ -38,12 +40,20 @@ export function findVitest(): Runner | undefined {
       const test = onlyTest()
       if (prototype === undefined) throw new Error(oldVitest)
       return test
+    },
+    suite() {
+      if (running.size > 0 || isConcurrent()) return undefined
+      return suites.getOrInsert(worker.__vitest_worker__?.current ?? {}, { cleanups: [] })
     }
   }
 }
 
-function followBodies(prototype: TestRunner): void {
-  const { onTaskFinished } = prototype
+function followEnds(prototype: TestRunner): void {
+  const { onTaskFinished, onAfterRunSuite } = prototype
+  prototype.onAfterRunSuite = async function (suite) {
+    await runAll(suites.get(suite)?.cleanups ?? [])
+    await onAfterRunSuite?.call(this, suite)
+  }
   prototype.onTaskFinished = async function (task) {
     try {
       await onTaskFinished?.call(this, task)

@@ -16,7 +16,12 @@ test('an argument that a method cannot use is an error, and the call has no effe
     ['waitFor', 'billing', 'orders'], ['waitFor', { groupId: 'billing' }, { members: 0 }], ['waitForTransaction', 'billing', 100],
     ['records', 'orders', 1, 100], ['records', 'orders', { timeout: 100 }], ['records', 'orders', 1, { timeoutMs: 100 }],
     ['records', { topic: 'orders' }], ['records', null], ['waitForHit', 'drop', 100],
-    ['fault', 'drop', 'topic=orders'], ['fault', 'drop', { times: 2 }], ['endFaults', 'drop'], ['clock', '1h', '30m'], ['problems', 1]
+    ['fault', 'drop', 'topic=orders'], ['fault', 'drop', { times: 2 }], ['endFaults', 'drop'], ['clock', '1h', '30m'], ['problems', 1],
+    ['run'], ['run', ['node', 'a.js']], ['run', 'node', ['a.js']], ['run', 'node', { dir: '.' }], ['run', 'node', { cwd: '.' }, 'a.js'],
+    ['run', 'node', undefined, 'a.js'], ['run', 'node', { env: { DATABASE: undefined } }], ['run', 'node', { env: ['A=b'] }],
+    ['eachFault', () => {}], ['eachFault', () => {}, function* () {}], ['eachFault', async function* () {}, () => {}],
+    ['eachFault', () => {}, Promise.resolve()], ['eachFault', () => {}, () => {}, ['redeliver orders']],
+    ['eachFault', () => {}, () => {}, { skip: [/crash/] }], ['eachFault', () => {}, () => {}, { only: 'redeliver orders' }]
   ]
   for (const [method, ...given] of calls) {
     await assert.rejects(kafka[method](...given), { name: 'TypeError', message: new RegExp(`^${method} cannot use .*: write ${method}`, 's') })
