@@ -90,7 +90,7 @@ var otherFact = regexp.MustCompile(`(?m)^  [A-Z]`)
 
 func (s *sharedBroker) expect(want string) {
 	s.t.Helper()
-	if got := s.test.end(true); !strings.Contains(got, want) || want == nothingText && otherFact.MatchString(got) {
+	if got := s.test.end(true); !shows(got, want) || want == nothingText && otherFact.MatchString(got) {
 		s.t.Errorf("want %q in %s", want, got)
 	}
 }

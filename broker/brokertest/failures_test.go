@@ -3,6 +3,7 @@ package brokertest_test
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -58,8 +59,19 @@ orders-0: the record at offset 1 is a duplicate of offset 0
   cause   the response was lost (your fault rule), and billing retried without idempotence
   do      remove kgo.DisableIdempotentWrite(), and any kgo.RequiredAcks or kgo.MaxProduceRequestsInflightPerBroker
 `
-	nothingText = "No cause found."
+	nothingText = "no finding" // see shows
 )
+
+// noFinding matches the start of a report without a proven problem.
+var noFinding = regexp.MustCompile(`oncelog:\n(No cause found\.|During this test:)`)
+
+// shows reports whether a report contains want or, if that is nothingText, has no proven problem.
+func shows(report, want string) bool {
+	if want == nothingText {
+		return noFinding.MatchString(report)
+	}
+	return strings.Contains(report, want)
+}
 
 // writeTwice stores a duplicate, and lets the virtual time advance.
 func writeTwice(t testing.TB, s *brokertest.Server) {
@@ -116,7 +128,7 @@ func TestFailuresOnASharedBroker(t *testing.T) {
 			t.Errorf("the first test: %s", got)
 		}
 		s.Explain(second)
-		if got := second.end(true); !strings.Contains(got, nothingText) || !strings.Contains(got, "no record was written") {
+		if got := second.end(true); !shows(got, nothingText) || !strings.Contains(got, "no record was written") {
 			t.Errorf("a later test: %s", got)
 		}
 		s.Explain(third)
@@ -139,7 +151,7 @@ func TestAFailureIsExplainedBeforeAReset(t *testing.T) {
 			if err := s.Reset(t.Context()); err != nil {
 				t.Error(err)
 			}
-			if got := test.end(true); !strings.Contains(got, want) || strings.Count(got, "oncelog:") != 1 {
+			if got := test.end(true); !shows(got, want) || strings.Count(got, "oncelog:") != 1 {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		})

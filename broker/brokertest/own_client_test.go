@@ -241,7 +241,7 @@ func testOwnClient(t *testing.T, kind listenerKind, size int, options brokertest
 	s, test := kind.secure(t), &explainedTest{TB: t}
 	defer func() {
 		report := test.end(true)
-		if t.Failed() || !strings.Contains(report, nothingText) || strings.Contains(report, "note:") || strings.Contains(report, "refuses") {
+		if t.Failed() || !shows(report, nothingText) || strings.Contains(report, "note:") || strings.Contains(report, "refuses") {
 			t.Errorf("the report: %s", report)
 		}
 	}()
@@ -311,7 +311,7 @@ func TestTheReportBlamesAClientThatLacksTLSOrALogin(t *testing.T) {
 				client.Close()
 				synctest.Wait()
 				report := test.end(true)
-				if !strings.Contains(report, want) || strings.Contains(report, "oncelog-wait") || strings.Contains(report, nothingText) {
+				if !strings.Contains(report, want) || strings.Contains(report, "oncelog-wait") || shows(report, nothingText) {
 					t.Errorf("%v: want %q in the report: %s", kind, want, report)
 				}
 			})
@@ -428,7 +428,7 @@ func TestAnAbandonedHandshakeIsNoProblem(t *testing.T) {
 			t.Error("the handshake has succeeded")
 		}
 		<-time.After(2 * time.Second)
-		if report := test.end(true); !strings.Contains(report, nothingText) {
+		if report := test.end(true); !shows(report, nothingText) {
 			t.Errorf("the report: %s", report)
 		}
 	})

@@ -78,6 +78,9 @@ func (h *Hit) finish(outcome string) {
 	s := h.set
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if h.Rule.Crashes() && !h.Failed && !h.missed {
+		outcome += ", and the service was killed"
+	}
 	h.emitEventLocked(outcome, h.next != nil)
 	h.Outcome = outcome
 	if len(s.hits) == maxHits {

@@ -132,7 +132,7 @@ func TestWhatATestHasUsedComesFirstAndIdleOthersShareALine(t *testing.T) {
 		}
 		want := func(want string) {
 			t.Helper()
-			if got := get(config.Problems, "/api/problems?format=text"); !strings.HasPrefix(got, "No cause found. During this test:\n"+want) {
+			if got := get(config.Problems, "/api/problems?format=text"); !strings.HasPrefix(got, "During this test:\n"+want) {
 				t.Errorf("got\n%s\nwant\n%s", got, want)
 			}
 		}

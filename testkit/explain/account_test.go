@@ -260,7 +260,7 @@ func TestAFailedTestGetsTheAccountUnlessHarmIsCertain(t *testing.T) {
 			return explain.Brief(summary, false)
 		}
 		s.writeOne()
-		const want = `No cause found. During this test:
+		const want = `During this test:
   topic orders  1 record, written by app
 `
 		if got := brief(); got != want {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/oncelog/oncelog/internal/library"
 	"github.com/oncelog/oncelog/internal/phrase"
-	"github.com/oncelog/oncelog/testkit/internal/account"
 )
 
 // This file has the short form of a Summary, which a failed test prints.
@@ -26,20 +25,16 @@ const (
 // Brief returns the proven problems and, unless they show certain harm, the account of the period, in at most 14 printable lines.
 // overlapped adds that they may belong to other tests.
 //
-// Rejected requests precede the account, because they can have stopped the program.
+// Repeated deliveries and rejected requests precede the account, because they are the likeliest causes of a failure.
 func Brief(s *Summary, overlapped bool) string {
-	blocks, rejected, others := s.briefParts()
-	facts := slices.Concat(rejected, others)
+	blocks, likely, others := s.briefParts()
+	facts := slices.Concat(likely, others)
 	var last []string
 	if len(s.Unknown) > 0 {
 		last = append(last, "Not everything could be checked. "+phrase.Printable(s.Unknown[0]))
 	}
 	if overlapped {
 		last = append(last, "Other tests used this broker at the same time, so these findings may belong to them.")
-	}
-	heading := "During this test:"
-	if len(blocks) == 0 && !s.account.Has(account.AboutDown) {
-		heading = "No cause found. " + heading
 	}
 	room := maxBriefLines - len(last)
 	if len(s.account)+len(facts) == 0 {
@@ -48,18 +43,20 @@ func Brief(s *Summary, overlapped bool) string {
 		}
 		return strings.Join(append(fit(blocks, room), last...), "\n") + "\n"
 	}
-	lines := append(fit(blocks, room-1-min(len(s.account)+len(facts), minAccountLines)), heading)
+	lines := append(fit(blocks, room-1-min(len(s.account)+len(facts), minAccountLines)), "During this test:")
 	room -= len(lines)
 	shown := fit(facts, max(room-len(s.account), room/2))
-	above := len(rejected)
+	above := len(likely)
 	if len(shown) < len(facts) { // the last line counts the rest
 		above = min(above, len(shown)-1)
 	}
 	return strings.Join(slices.Concat(lines, shown[:above], s.Account(room-len(shown)), shown[above:], last), "\n") + "\n"
 }
 
-// briefParts returns the lines of each proven entry, and a line for each rejected request and each other fact that the account lacks.
-func (s *Summary) briefParts() (blocks, rejected, facts [][]string) {
+// briefParts returns the lines of each proven entry, a line for each repeated delivery and each rejected request, and one for each
+// other fact that the account lacks.
+func (s *Summary) briefParts() (blocks, likely, facts [][]string) {
+	var repeated, rejected [][]string
 	for _, line := range retryLines(s.retries) {
 		facts = append(facts, []string{"  " + line})
 	}
@@ -79,16 +76,19 @@ func (s *Summary) briefParts() (blocks, rejected, facts [][]string) {
 			continue
 		}
 		line := []string{"  " + phrase.Printable(others[0].fact()) + moreLike(others)}
-		if others[0].Problem == Refused {
+		switch others[0].Problem {
+		case Redelivered:
+			repeated = append(repeated, line)
+		case Refused:
 			rejected = append(rejected, line)
-		} else {
+		default:
 			facts = append(facts, line)
 		}
 	}
 	for _, fact := range s.facts {
 		facts = append(facts, []string{"  " + phrase.Printable(fact)})
 	}
-	return blocks, rejected, facts
+	return blocks, slices.Concat(repeated, rejected), facts
 }
 
 // moreLike counts the problems of an entry after the first. It names records that were passed, because any of them may be the lost one.

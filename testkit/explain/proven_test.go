@@ -26,7 +26,7 @@ func (s *stage) brief() string {
 func wantOnlyTheAccount(t *testing.T, brief string) {
 	t.Helper()
 	hasAdvice := strings.Contains(brief, "\n  do ") || strings.Contains(brief, "is normal")
-	if !strings.HasPrefix(brief, "No cause found. During this test:\n") || hasAdvice {
+	if !strings.HasPrefix(brief, "During this test:\n") || hasAdvice {
 		t.Errorf("want only the account:\n%s", brief)
 	}
 }
@@ -182,5 +182,8 @@ func TestARepeatNamesTheRuleThatHasRemovedTheMember(t *testing.T) {
 			wantNone(t, text, "after a delivery", "max.poll.interval.ms")
 		}
 		wantOnlyTheAccount(t, s.brief())
+		if lines := strings.Split(s.brief(), "\n"); !strings.Contains(lines[1], "was sent to group g again") {
+			t.Errorf("the repeated delivery does not come first:\n%s", s.brief())
+		}
 	})
 }

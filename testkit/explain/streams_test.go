@@ -18,7 +18,7 @@ func TestAReportForStreamsIsAboutTheUsersTopics(t *testing.T) {
 	write := func(s *stage, client, topic string) {
 		s.must(s.send(sending{client: client, topic: topic, id: -1, epoch: -1, first: -1}))
 	}
-	const plain = `No cause found. During this test:
+	const plain = `During this test:
   topic orders  1 record, written by app
   group sales   was sent 1 record of orders, committed nothing, and is still connected
 (end)`

@@ -218,7 +218,7 @@ func (r *Rounds) beginRound(ctx context.Context) (Instruction, error) {
 	r.h.mu.Unlock()
 	progress := fmt.Sprintf("round %d: %s", r.number, r.name())
 	if r.ruleIDs != nil {
-		progress += fmt.Sprintf(" (%s left)", phrase.Count(len(r.plan), "more fault"))
+		progress += fmt.Sprintf(" (fault %d of %d)", r.caused+1, r.caused+1+len(r.plan))
 	}
 	return Instruction{Do: Send, Progress: phrase.Printable(progress)}, nil
 }

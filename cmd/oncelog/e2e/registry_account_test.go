@@ -86,7 +86,7 @@ func TestAFailedTestSaysWhatTheRegistryRefused(t *testing.T) {
 					got = append(got, strings.Join(strings.Fields(line), " "))
 				}
 			}
-			if strings.Join(got, "\n") != c.want || !strings.HasPrefix(text, "No cause found") {
+			if strings.Join(got, "\n") != c.want || !strings.HasPrefix(text, "During this test:") {
 				t.Errorf("%s, %s: want the line %q in:\n%s", kind, c.name, c.want, text)
 			}
 		}

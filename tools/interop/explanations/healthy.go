@@ -55,7 +55,7 @@ var adviceOrReassurance = regexp.MustCompile(`(?m)^  do  |this is normal|nothing
 func checkFailedTest(text string) []string {
 	c := complaints{source: "a failed test"}
 	first, _, _ := strings.Cut(text, "\n")
-	c.require(first == "No cause found. During this test:", "does not begin with the account: %s", first)
+	c.require(first == "During this test:", "does not begin with the account: %s", first)
 	c.require(!adviceOrReassurance.MatchString(text), "has advice or reassurance")
 	return c.wrong
 }

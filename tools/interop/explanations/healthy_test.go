@@ -3,7 +3,7 @@ package main
 import "testing"
 
 func TestAHealthyTestMustGetOnlyTheAccount(t *testing.T) {
-	const account = "No cause found. During this test:\n  topic orders  2 records, written by kgo\n"
+	const account = "During this test:\n  topic orders  2 records, written by kgo\n"
 	for text, wrong := range map[string]int{
 		account: 0,
 		"":      1,

@@ -73,7 +73,7 @@ def test_a_failed_test_shows_its_own_problems(pytester):
     for name in ["own", "block", "setup"]:
         assert f"{name}-0" in problems[name]
         assert "earlier-0" not in problems[name]
-    assert problems["healthy"].startswith("No cause found. During this test:")
+    assert problems["healthy"].startswith("During this test:")
     assert "written by" not in problems["healthy"]
     assert "could not" not in problems["healthy"]
     assert problems["unrelated"] == problems["earlier"] == ""

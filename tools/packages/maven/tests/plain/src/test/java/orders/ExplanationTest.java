@@ -38,7 +38,7 @@ class ExplanationTest {
         assertEquals(3, texts.size());
         assertDuplicate(texts.get(0), "before-all", "passing");
         assertDuplicate(texts.get(1), "interrupted", "before-all");
-        assertTrue(texts.get(2).contains("No cause found. During this test:"), texts.get(2));
+        assertTrue(texts.get(2).contains("During this test:"), texts.get(2));
         assertFalse(texts.get(2).contains("written by"), texts.get(2));
     }
 
