@@ -45,7 +45,7 @@ func TestTheVariableMakesDevStrictButNotItsCommands(t *testing.T) {
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	const met = strictmode.Guide + "\n  Coordinator not ready: kgo got COORDINATOR_LOAD_IN_PROGRESS once when it asked for a producer id.\n"
-	if err != nil || !strings.HasPrefix(string(text), "No cause found") || !strings.HasSuffix(string(text), met) {
+	if err != nil || !strings.HasPrefix(string(text), "During this test") || !strings.HasSuffix(string(text), met) {
 		t.Errorf("the text for a failed test: %v\n%s", err, text)
 	}
 }
