@@ -2,7 +2,7 @@
 # Called by test.sh, in a virtualenv with the package: runs the examples of the project's README that need Python, and compares their output.
 set -euo pipefail
 : "${scratch:?}" "${root:?}"
-testing='Test a service with a fault' trying='Does your service lose or repeat work?'
+testing='Test a service with a fault' choosing='Let the broker choose the faults' trying='Does your service lose or repeat work?'
 
 readme() { snippet "$1" "$2" ../../README.md; }
 
@@ -30,5 +30,13 @@ before=$(readme diff "$testing" | sed -n 's/^-//p') after=$(readme diff "$testin
 sed -i.old "s/^$before\$/$after/" shipping.py
 pytest -q -W error
 
+readme python "$choosing" >test_each_fault.py
+fails 'AssertionError' pytest test_each_fault.py &
+each_fault=$!
+
 readme sh "$trying" | sh -e >verdict.txt
 shows "$trying" verdict.txt
+
+wait "$each_fault"
+sed -E 's/^E +(AssertionError: )?(Round)/\2/; s/^E +(check)/  \1/' "$scratch/failed.log" >report.txt
+shows "$choosing" report.txt
