@@ -43,8 +43,9 @@ type Config struct {
 type Harness struct {
 	config Config
 
-	lifecycle      iomutex.Mutex // held by Attach and Detach; guards stopSupervisor
+	lifecycle      iomutex.Mutex // held by Attach and Detach; guards stopSupervisor and attachedAfter
 	stopSupervisor func()
+	attachedAfter  uint64 // the number of the last event before the supervisor began
 
 	mu         sync.Mutex // guards the fields below, and Program.status
 	changed    chan struct{}
@@ -89,6 +90,7 @@ func (h *Harness) Attach(name string) (*Program, error) {
 	h.start = &start{began: time.Now(), isFirst: true, after: h.config.Events.Last()}
 	if h.stopSupervisor == nil {
 		h.stopSupervisor = h.startSupervisor()
+		h.attachedAfter = h.start.after
 	}
 	h.signalLocked()
 	return p, nil
@@ -112,7 +114,8 @@ func (p *Program) Report(status Status) {
 }
 
 // Detach removes p, whose process has ended. It removes the members that have lost their connections from their groups, so that
-// the next test on these brokers need not wait for their sessions. It can be repeated.
+// the next test on these brokers need not wait for their sessions. For the same reason, the last program aborts the open
+// transactions that have begun since the first was attached. Detach can be repeated.
 func (p *Program) Detach(ctx context.Context) error {
 	h := p.h
 	h.lifecycle.Lock()
@@ -144,7 +147,11 @@ func (p *Program) Detach(ctx context.Context) error {
 	sleep.For(ctx, pollPause) // until the brokers have seen the end of its connections
 	return h.withCluster(nil, func(c *await.Cluster) error {
 		_, err := removeDead(ctx, c, func(string) bool { return true })
-		return err
+		if err != nil || !isLast {
+			return err
+		}
+		begun := h.begunAfter(ctx, h.attachedAfter)
+		return h.abortOpen(ctx, c, func(id string) bool { return begun[id] })
 	})
 }
 

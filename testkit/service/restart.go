@@ -264,11 +264,25 @@ func (h *Harness) cleanUp(ctx context.Context, c *await.Cluster) error {
 	tracker := traffic.Of(h.config.Faults)
 	tracker.Clients.DropClosed()
 	tracker.ForgetCommits()
-	return patiently(ctx, func(ctx context.Context) error { return h.abortOpen(ctx, c) })
+	return patiently(ctx, func(ctx context.Context) error { return h.abortOpen(ctx, c, func(string) bool { return true }) })
 }
 
-// abortOpen aborts the open transactions that write to topics of the work, as their timeout or their next producer would.
-func (h *Harness) abortOpen(ctx context.Context, c *await.Cluster) error {
+// begunAfter returns the transactional IDs that have begun a transaction since the event with this number.
+func (h *Harness) begunAfter(ctx context.Context, after uint64) map[string]bool {
+	if h.config.CatchUp != nil {
+		h.config.CatchUp(ctx)
+	}
+	begun := map[string]bool{}
+	for e := range h.config.Events.All {
+		if e.N > after && e.Kind == event.Transaction && e.State == "Ongoing" && e.From != e.State {
+			begun[e.TransactionalID] = true
+		}
+	}
+	return begun
+}
+
+// abortOpen aborts the selected open transactions that write to topics of the work, as their timeout or their next producer would.
+func (h *Harness) abortOpen(ctx context.Context, c *await.Cluster, selects func(transactionalID string) bool) error {
 	admin := kadm.NewClient(c.Client)
 	listed, err := admin.ListTransactions(ctx, nil, []string{"Ongoing"})
 	if err != nil || len(listed) == 0 {
@@ -281,7 +295,8 @@ func (h *Harness) abortOpen(ctx context.Context, c *await.Cluster) error {
 	scope := h.scope()
 	for _, t := range open.Sorted() {
 		topics := t.Topics.Topics()
-		if slices.ContainsFunc(topics, scope.Ignores) && !slices.ContainsFunc(topics, scope.HasTopic) {
+		isIgnored := slices.ContainsFunc(topics, scope.Ignores) && !slices.ContainsFunc(topics, scope.HasTopic)
+		if isIgnored || !selects(t.TxnID) {
 			continue
 		}
 		request := kmsg.NewPtrInitProducerIDRequest()
