@@ -17,6 +17,10 @@ class Billing extends Thread {
         this.broker = broker;
     }
 
+    public static void main(String[] arguments) {
+        new Billing(System.getenv("KAFKA_BOOTSTRAP_SERVERS")).run();
+    }
+
     @Override
     public void run() {
         var reading = Map.<String, Object>of(

@@ -1,5 +1,6 @@
 package shop;
 
+import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.core.KafkaTemplate;
@@ -11,6 +12,10 @@ class BillingApplication {
 
     BillingApplication(KafkaTemplate<String, String> template) {
         this.template = template;
+    }
+
+    public static void main(String[] arguments) {
+        SpringApplication.run(BillingApplication.class, arguments);
     }
 
     @KafkaListener(groupId = "billing", topics = "orders")

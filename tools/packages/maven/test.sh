@@ -1,6 +1,6 @@
 #!/bin/bash
 # Called by ../test.sh: installs the artifacts from dist/packages/maven, and runs the projects in tests/ with them, outside the checkout.
-# With ALL=1, it also runs Quarkus, the oldest JUnit, and @EmbeddedKafka on the oldest and the newest Spring.
+# With ALL=1, it also runs a sink, Quarkus, the oldest JUnit, and @EmbeddedKafka on the oldest and the newest Spring.
 set -euo pipefail
 : "${scratch:?}" "${examples:?}" "${root:?}" # ../test.sh sets them
 cd "$(dirname "$0")"
@@ -32,14 +32,21 @@ depend() {
   sed -i.old -e "/the lines of docs.guides.$2/r lines.xml" "$1/pom.xml"
 }
 
-# billing PACKAGE [EXPRESSION]: writes the documented tests and their service into a Java package. The sed expression changes the service.
-billing() (
+# example PACKAGE FILE [EXPRESSION]: copies an example into a Java package. The sed expression changes it.
+example() (
   mkdir -p "plain/src/test/java/$1"
   cd "plain/src/test/java/$1"
-  if test $# = 2; then variant Billing.java "$2"; else cp "$examples/Billing.java" .; fi
+  if test $# = 3; then variant "$2" "$3"; else cp "$examples/$2" .; fi
+  sed -i.old "1s/^/package $1; /" "$2"
+)
+
+# billing PACKAGE [EXPRESSION]: writes the documented tests and their service into a Java package. The sed expression changes the service.
+billing() (
+  example "$1" Billing.java "${@:2}"
+  cd "plain/src/test/java/$1"
   snippet java Java >BillingTest.java
   snippet java Java faults.md >LostResponseTest.java
-  sed -i.old "1s/^/package $1; /" Billing.java BillingTest.java LostResponseTest.java
+  sed -i.old "1s/^/package $1; /" BillingTest.java LostResponseTest.java
 )
 
 # listener PACKAGE [EXPRESSION]: does the same for the test and the application of the Spring guide.
@@ -73,7 +80,11 @@ cp plain/src/test/java/orders/Clients.java embedded/src/test/java/orders
 cp "$examples/shop.jsonl" plain
 cp "$root/tools/packages/runners/maven/Cases.java" plain/src/test/java/orders
 mutual_tls plain
-sed '1s/^/package orders; /' "$examples/AgainTest.java" >plain/src/test/java/orders/AgainTest.java
+example orders AgainTest.java
+example orders EachFaultTest.java 's/@Oncelog/&(flags = "--set=oncelog.idle.quiet.ms=100")/'
+for package in sink early; do example $package SinkTest.java; done
+example sink Sink.java
+example early Sink.java 's/for \(var order : batch\) \{/& orders.commitSync();/'
 for name in first_steps two_kills; do
   copied $name java 'var text = new org.apache.kafka.common.serialization.StringSerializer(); try (var producer = '\
 'new org.apache.kafka.clients.producer.KafkaProducer<>(java.util.Map.of("bootstrap.servers", kafka.bootstrap()), text, text)) '\
@@ -97,6 +108,13 @@ sed -i.old '/kafka.fault/d' boot/src/test/java/unnoticed/BillingTest.java
 run plain
 (cd plain && "$root/tools/packages/runners/test.sh" maven)
 killed mvn surefire:test -f plain -Dtest=Waits
+deadline=$((SECONDS + 60))
+while read -r process; do
+  until gone "$process"; do
+    test $SECONDS -lt $deadline || { echo "process $process of the service has outlasted its killed test" >&2 && exit 1; }
+    sleep 0.05
+  done
+done <"$PID_FILE.service"
 
 # The jar has no program for this processor, so the documented test needs the one in PATH.
 from_path() { PATH=$1:$PATH mvn surefire:test -f plain -Dtest=orders.BillingTest -DargLine="$quick -Dos.arch=riscv64"; }
@@ -110,6 +128,10 @@ fi
 run boot
 run embedded -Dboot.version=$usual
 if test -n "${ALL-}"; then
+  run plain -Dtest=sink.SinkTest
+  fails "ONCELOG_FAULT='crash after commit orders'" run plain -Dtest=early.SinkTest
+  ONCELOG_FAULT='crash after write receipts' run plain -Dtest=EachFaultTest -Dsurefire.useSystemClassLoader=false
+  grep -q 'the service has passed 1 fault in 4 rounds' plain/target/surefire-reports/orders.EachFaultTest-output.txt
   rm -r plain/target plain/src/test/java/orders/ParameterizedClassTest.java # the oldest JUnit has no such classes
   run plain -Djunit.version=$oldest_junit
   run embedded -Dboot.version=$oldest
