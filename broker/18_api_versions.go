@@ -28,7 +28,8 @@ func isSoftwareName(s string) bool {
 //
 //   - The response lists the supported API keys with their versions, and the supported and finalized features. For an
 //     unknown request version, the API table responds instead of this handler, in v0 with UNSUPPORTED_VERSION.
-//   - A client that expects another cluster or node gets REBOOTSTRAP_REQUIRED.
+//   - A client that expects another cluster or node gets REBOOTSTRAP_REQUIRED. One that names only one of the two gets
+//     INVALID_REQUEST.
 //   - oncelog's commands can request the addresses of the broker's web pages with a tagged field (package pagelookup).
 //
 // Versions: v3 client software (KIP-511) and features (KIP-584); v4 features whose lowest level is 0 (KAFKA-17011); v5 cluster and node id (KIP-1242).
@@ -42,8 +43,11 @@ func (b *core) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, re
 		}
 	}
 	image := b.image()
-	otherCluster := req.ClusterID != nil && *req.ClusterID != image.ClusterID
-	if otherCluster || req.NodeID >= 0 && req.Version >= 5 && req.NodeID != b.nodeID() {
+	namesNode := req.Version >= 5 && req.NodeID != -1
+	if namesNode != (req.ClusterID != nil) {
+		return kafkaerr.New(kerr.InvalidRequest, "the cluster id and the node id must be given together")
+	}
+	if namesNode && (*req.ClusterID != image.ClusterID || req.NodeID != b.nodeID()) {
 		return kerr.RebootstrapRequired
 	}
 	if l := server.LoginFrom(ctx); l != nil {

@@ -188,7 +188,7 @@ func TestShareVersionIsRaisedWhileABrokerIsDown(t *testing.T) {
 		s.must(set(2, 1))
 		s.must(s.Start(s.Context(), 3))
 		time.Sleep(5 * time.Second)
-		response, err := s.ask(3, &kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1", NodeID: 3})
+		response, err := s.ask(3, &kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1", NodeID: -1})
 		s.must(err)
 		isRaised := func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 			return f.Name == "share.version" && f.MaxVersionLevel == 2
