@@ -31,6 +31,8 @@ const faultTime = 30 * time.Second
 // does not name what it hits; see [fault.Rule.CheckForTest]. It also affects clients that are connected
 // already and, in a cluster, the requests to all brokers. A reset removes the rule.
 //
+// The rule hits the body of the test, including its deferred calls, but no function of t.Cleanup. A skipped test does not fail.
+//
 // It takes the rules for requests in https://github.com/oncelog/oncelog/blob/main/docs/reference/faults.md, and
 // bump-epoch, expire, hold-markers and hold-coordinator. For the faults of brokers, see [Cluster.Fault].
 func (s *Server) Fault(t testing.TB, rule string) {
@@ -38,7 +40,7 @@ func (s *Server) Fault(t testing.TB, rule string) {
 	ctx, cancel := context.WithTimeout(t.Context(), faultTime)
 	defer cancel()
 	s.Explain(t)
-	id, err := s.faults.add(ctx, s, rule)
+	id, err := s.faults.add(ctx, s, rule, t.Context().Done())
 	if err != nil {
 		t.Fatalf("fault %q: %v", rule, err)
 	}
@@ -47,6 +49,9 @@ func (s *Server) Fault(t testing.TB, rule string) {
 		ctx, cancel := context.WithTimeout(context.Background(), faultTime)
 		defer cancel()
 		notes, err := s.faults.finish(ctx, id)
+		if t.Skipped() && ctx.Err() == nil { // only a fault that has not ended fails it
+			return
+		}
 		if err != nil {
 			t.Error(err)
 		}
@@ -102,8 +107,8 @@ type faults struct {
 	failures failures
 }
 
-// add activates a rule, and returns its id.
-func (f *faults) add(ctx context.Context, s *Server, line string) (id string, err error) {
+// add activates a rule for the requests before until is closed, and returns its id.
+func (f *faults) add(ctx context.Context, s *Server, line string, until <-chan struct{}) (id string, err error) {
 	rule, err := fault.Parse(line)
 	switch {
 	case err != nil:
@@ -119,7 +124,7 @@ func (f *faults) add(ctx context.Context, s *Server, line string) (id string, er
 	if err := f.prepare(ctx, s); err != nil {
 		return "", err
 	}
-	if id, err = f.rules.Add(rule); err == nil && strictmode.IsOn(s.properties) {
+	if id, err = f.rules.AddUntil(rule, until); err == nil && strictmode.IsOn(s.properties) {
 		err = unready.Skip(ctx, unready.Rule{Match: unready.Match(rule.Match), AtOnce: rule.AtOnce()}, s.reach())
 	}
 	if err != nil || !rule.AtOnce() {

@@ -20,6 +20,9 @@ func (s *Set) Decide(e Event) *Hit {
 	state.NeedsPartitions = false
 	var hit *Hit
 	for _, r := range s.rules {
+		if r.hasExpired() {
+			continue
+		}
 		if hit == nil && !state.NeedsPartitions {
 			hit = s.refuseLocked(r, &e, state)
 		}

@@ -61,10 +61,22 @@ type activeRule struct {
 	endedEarly bool          // ended is closed, but testEnded is not
 	testEnded  chan struct{} // closed by Finish and End
 
+	until <-chan struct{} // of AddUntil; may be nil
+
 	leaderless map[string]bool // by client id; see noteLeaderless
 
 	brokeBroker  bool  // it has had a hit that affects a broker or its disk
 	progressThen int64 // the progress of the clients at the first of those
+}
+
+// hasExpired reports whether the channel of Set.AddUntil is closed.
+func (r *activeRule) hasExpired() bool {
+	select {
+	case <-r.until:
+		return true
+	default:
+		return false
+	}
 }
 
 // isFinished reports whether the fault rule will not act again, and all faults that it has triggered are carried out and over.
@@ -127,7 +139,10 @@ func (s *Set) Tell(r *event.Ring) {
 // Add activates a fault rule and returns its ID. A finished rule stays in the set, so that the faults it triggered can
 // be queried, until its place is needed. Add returns an error if the set has MaxRules unfinished rules,
 // or if r.Act or r.At is not valid.
-func (s *Set) Add(r Rule) (string, error) {
+func (s *Set) Add(r Rule) (string, error) { return s.AddUntil(r, nil) }
+
+// AddUntil is like Add, but the rule matches no request once until is closed. The faults that it has begun go on until it ends.
+func (s *Set) AddUntil(r Rule, until <-chan struct{}) (string, error) {
 	if _, err := actOf(string(r.Act)); err != nil {
 		return "", err
 	}
@@ -152,7 +167,7 @@ func (s *Set) Add(r Rule) (string, error) {
 	standing := Standing{ID: id, Rule: r, Line: r.String(), Does: r.Sentence()}
 	one := &activeRule{
 		Standing: standing, added: time.Now(), counts: map[string]*count{}, leaderless: map[string]bool{},
-		gone: make(chan struct{}), ended: make(chan struct{}), testEnded: make(chan struct{}),
+		gone: make(chan struct{}), ended: make(chan struct{}), testEnded: make(chan struct{}), until: until,
 	}
 	s.rules = append(s.rules, one)
 	if r.AtOnce() {
