@@ -44,11 +44,16 @@ func clearTopics(ctx context.Context, a *cli.App, f *cli.ControlFlags) error {
 	if err != nil {
 		return err
 	}
+	printNotes(a, header)
+	_, err = fmt.Fprintln(a.Out, "Deleted the records of all topics.")
+	return err
+}
+
+// printNotes prints the notes in the header of a response to standard error.
+func printNotes(a *cli.App, header http.Header) {
 	for _, note := range header.Values(notes.Header) {
 		fmt.Fprintln(a.Err, "note: "+phrase.Printable(note))
 	}
-	_, err = fmt.Fprintln(a.Out, "Deleted the records of all topics.")
-	return err
 }
 
 // requestDeletion sends the request for a clear or a reset to a console, and returns the header of its response.

@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -48,6 +49,7 @@ func FaultCommand(a *cli.App) *cobra.Command {
 				return listFaults(cmd.Context(), a, &f, http.MethodDelete, "/api/faults")
 			}},
 		hitsCommand(a, &f),
+		endFaultCommand(a, &f),
 	)
 	return cmd
 }
@@ -119,6 +121,40 @@ func hitsCommand(a *cli.App, f *cli.ControlFlags) *cobra.Command {
 	cmd.Flags().Int64Var(&wait, "wait", 0, "wait until the rule has hit this many requests")
 	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Second, "stop waiting after this time")
 	return cmd
+}
+
+func endFaultCommand(a *cli.App, f *cli.ControlFlags) *cobra.Command {
+	var early bool
+	cmd := &cobra.Command{
+		Use: "end ID...", Short: "End the rules of a test, and fail if one has missed", Args: cobra.ArbitraryArgs,
+		Long: `Remove the rules of a test, and wait until their faults are over. Exit with 1 if a fault has
+not happened as often as its rule says, has tested nothing, or if its rule does not name what it
+hits. These are the checks of the test packages; remove and clear make none.`,
+		Example: "  oncelog fault end 1 2",
+		RunE: func(cmd *cobra.Command, ids []string) error {
+			if len(ids) == 0 {
+				return cli.Usage("pass the ID of each rule, which oncelog fault add has printed")
+			}
+			var all []error
+			for _, id := range ids {
+				all = append(all, endFault(cmd.Context(), a, f, id, early))
+			}
+			return errors.Join(all...)
+		},
+	}
+	cmd.Flags().BoolVar(&early, "early", false, "the test goes on; run the command again without this flag at its end")
+	return cmd
+}
+
+// endFault ends the rule id, prints its notes, and returns an error if it has missed.
+func endFault(ctx context.Context, a *cli.App, f *cli.ControlFlags, id string, early bool) error {
+	path := "/api/faults/" + url.PathEscape(id) + "/end?early=" + strconv.FormatBool(early)
+	response, err := f.Open(ctx, http.MethodPost, path, nil)
+	if err != nil {
+		return err
+	}
+	printNotes(a, response.Header)
+	return response.Body.Close()
 }
 
 func addFault(ctx context.Context, a *cli.App, f *cli.ControlFlags, rule fault.Rule) error {
