@@ -36,7 +36,7 @@ func (b *core) broadcastGate(ctx context.Context, r server.GateRequest) error {
 		if !b.node.Hears(node) {
 			return nil, false
 		}
-		if _, err := b.askPeer[struct{}](callCtx, node, peerClientGate, r); err != nil && b.node.Hears(node) {
+		if _, err := b.askWhileHeard[struct{}](callCtx, node, peerClientGate, r); err != nil && b.node.Hears(node) {
 			return fmt.Errorf("broker %d cannot let its clients wait: %w", node, err), true
 		}
 		return nil, false

@@ -16,6 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/membership"
 	"github.com/oncelog/oncelog/broker/internal/server"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/internal/sleep"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/oncelog/oncelog/replication/transport"
 	"github.com/oncelog/oncelog/txn"
@@ -197,6 +198,17 @@ func (b *core) askPeer[A any](ctx context.Context, node int32, what byte, reques
 	}
 	err = json.Unmarshal(out, &response)
 	return response, err
+}
+
+// askWhileHeard is like askPeer, but repeats a failed call until ctx ends or this node has lost contact with the other.
+// A broker that has just ended fails calls before this node notices that it is gone.
+func (b *core) askWhileHeard[A any](ctx context.Context, node int32, what byte, request any) (A, error) {
+	for {
+		response, err := b.askPeer[A](ctx, node, what, request)
+		if err == nil || !b.node.Hears(node) || !sleep.For(ctx, coordinatorRetry) {
+			return response, err
+		}
+	}
 }
 
 // askNodes calls ask concurrently for each node, which may include this one, with a timeout of remoteStateTimeout. It

@@ -100,7 +100,7 @@ func (b *core) awaitPeersAt(ctx context.Context, offset int64) error {
 		}
 		callCtx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		at, err := b.askPeer[int64](callCtx, node, peerServed, servedRequest{offset})
+		at, err := b.askWhileHeard[int64](callCtx, node, peerServed, servedRequest{offset})
 		reached := err == nil && at >= offset || !heard || !b.node.Hears(node)
 		return errors.Join(fmt.Errorf("reset: broker %d is behind and may still serve deleted topics: try again", node), err), !reached
 	})

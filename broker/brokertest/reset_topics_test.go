@@ -71,10 +71,11 @@ func TestTheTopicsOfTheOptionsHoldForEachReset(t *testing.T) {
 func TestAResetCreatesItsTopicsWhileABrokerIsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{Topics: []broker.NewTopic{{Name: "t", Partitions: 3}}})
-		c.Kill(1)
-		if err := c.Reset(t.Context()); err != nil {
+		meta, err := kadm.NewClient(clusterClient(t, c)).BrokerMetadata(t.Context())
+		if err != nil {
 			t.Fatal(err)
 		}
+		mustSucceed(t, c.Kill(meta.Controller%3+1), c.Reset(t.Context())) // before the others have noticed it
 		client := clusterClient(t, c)
 		if got, want := shapeOf(t, kadm.NewClient(client), "t"), "3 x 3, 604800000 ms"; got != want {
 			t.Errorf("t is %s, want %s", got, want)
