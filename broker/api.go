@@ -142,9 +142,10 @@ func (b *Broker) ResetAllowed() bool { return b.core.ResetAllowed() }
 // deletes all topics, including the internal ones, so no group, transaction or producer state remains. Dynamic broker
 // configs, quotas, transaction.version and share.version return to their values at the first start.
 //
-// Producer ids are not reused, so an old producer cannot be mistaken for a new one. Clients get the errors that Kafka
-// returns for a deleted topic, and members of groups get UNKNOWN_MEMBER_ID. Requests that still wait on a
-// connection which its client has closed are discarded.
+// Producer ids are not reused, so an old producer cannot be mistaken for a new one. If a leader has changed, later
+// partitions begin above all earlier leader epochs. Clients get the errors that Kafka returns for a deleted topic, and
+// members of groups get UNKNOWN_MEMBER_ID. Requests that still wait on a connection which its client has closed
+// are discarded.
 //
 // Reset returns once no running broker serves the old data. Files are removed afterwards.
 //

@@ -51,7 +51,7 @@ const (
 	_                                  // not in use; the calls below keep their numbers
 	peerLateTopics                     // any node: begin or end a late change of topics, in the strict mode
 	peerLateMarkers                    // any node: respond once the late markers are written, in the strict mode
-	peerBeginReset                     // any node: discard the requests of clients that have disconnected
+	peerBeginReset                     // any node: discard the requests of clients that have disconnected, and report the leader epochs
 	peerOpenTransactions               // any node: report its open transactions, once those that have ended have their markers
 	peerGroupPositions                 // any node: report how far its groups have consumed their partitions
 	peerClearRanges                    // any node: report what a clear deletes in the partitions that it leads
@@ -150,8 +150,7 @@ func (b *core) servePeer(ctx context.Context, from int32, body []byte) ([]byte, 
 	case peerResumeLetters:
 		return handlePeerCall(body, b.resumeLocal)
 	case peerBeginReset:
-		b.beginReset(ctx)
-		return json.Marshal(struct{}{})
+		return json.Marshal(b.beginReset(ctx))
 	case peerOpenTransactions:
 		return serveList(ctx, body, b.localOpenTransactions)
 	case peerGroupPositions:

@@ -27,10 +27,9 @@ func (b *core) Reset(ctx context.Context) error {
 	default:
 	}
 	began := time.Now()
-	b.notifyPeers(ctx, peerBeginReset, "a reset", struct{}{})
-	b.beginReset(ctx)
+	highestEpoch := b.beginResetEverywhere(ctx)
 	abandoned := b.abandonedGroups(ctx)
-	if err := b.metadata.Reset(ctx); err != nil {
+	if err := b.metadata.Reset(ctx, highestEpoch); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
 	e := event.Of(event.Broker)
@@ -78,15 +77,46 @@ func (b *core) createAll(ctx context.Context, topics []NewTopic) error {
 	return nil
 }
 
+// beginResetEverywhere calls beginReset on all running brokers, and returns the highest leader epoch of their partitions.
+// If a broker does not report one, it assumes that a leader has changed.
+func (b *core) beginResetEverywhere(ctx context.Context) (highestEpoch int32) {
+	peers := b.peers()
+	running := slices.DeleteFunc(slices.Clone(peers), func(node int32) bool { return !b.node.Hears(node) })
+	reports := b.askNodes(ctx, slices.Values(running), "a reset", func(ctx context.Context, node int32) (resetReport, error) {
+		return b.askPeer[resetReport](ctx, node, peerBeginReset, struct{}{})
+	})
+	highestEpoch = b.beginReset(ctx).HighestEpoch
+	for _, report := range reports {
+		highestEpoch = max(highestEpoch, report.HighestEpoch)
+	}
+	if len(reports) < len(peers) {
+		highestEpoch = max(highestEpoch, b.image().FirstLeaderEpoch()+1)
+	}
+	return highestEpoch
+}
+
+// A resetReport is a broker's response to the beginning of a reset.
+type resetReport struct {
+	HighestEpoch int32 `json:"highestEpoch,omitempty"` // of the leaders of its replicas
+}
+
 // beginReset makes this broker discard the requests that clients have left behind when they disconnected, and the late
 // changes of the strict mode.
-func (b *core) beginReset(ctx context.Context) {
+func (b *core) beginReset(ctx context.Context) (report resetReport) {
 	if s := b.life.server.Load(); s != nil {
 		s.DropClosed(ctx)
 	}
 	if b.strict != nil {
 		b.strict.topics.clear()
 	}
+	for _, t := range b.topics.load().names {
+		for _, p := range t.partitions {
+			if p != nil {
+				report.HighestEpoch = max(report.HighestEpoch, p.HighestEpoch())
+			}
+		}
+	}
+	return report
 }
 
 // awaitPeersAt waits until the other brokers have applied the metadata up to offset, and returns an error for each

@@ -163,7 +163,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 		if ok && was.Topic == one && old.settings == next.settings && was.isFullyOpen(next.settings.NodeID) {
 			continue
 		}
-		next.add(t.openTopic(ctx, &tasks, was, one, next.settings))
+		next.add(t.openTopic(ctx, &tasks, was, one, next))
 	}
 	_ = tasks.Wait() // the tasks log their own errors
 	t.twoReplicas.warn(t.b.logger, old, next)

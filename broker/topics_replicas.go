@@ -28,7 +28,9 @@ const (
 
 // openTopic returns the new snapshot of the topic one, reusing the open replicas of its previous snapshot was, which
 // may be nil. Replicas that must be opened are opened by goroutines of tasks, which the caller must wait for.
-func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topic, one *cluster.Topic, s *settings.Broker) *topic {
+// in is the set that the snapshot is for.
+func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topic, one *cluster.Topic, in *topicSet) *topic {
+	s := in.settings
 	next := &topic{Topic: one, partitions: make([]*replication.Partition, len(one.Partitions)), counters: t.b.metrics.topic(one.Name)}
 	if was != nil {
 		next.begin = was.begin
@@ -69,7 +71,7 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 			if was != nil && i < len(was.partitions) {
 				t.closeReplica(ctx, was, i)
 			}
-			p, err := t.openPartition(ctx, next, int32(i), config, s)
+			p, err := t.openPartition(ctx, next, int32(i), config, s, in.image.FirstLeaderEpoch())
 			if err != nil {
 				t.b.logger.Error("partition is offline: it cannot be opened", "topic", one.Name, "partition", i, "error", err)
 				if !errors.Is(err, log.ErrCorrupt) && !errors.Is(err, log.ErrNewerFormat) {
@@ -91,7 +93,7 @@ func mustReopen(p *replication.Partition, record *cluster.Partition) bool {
 }
 
 func (t *topics) openPartition(
-	ctx context.Context, one *topic, i int32, config log.Config, s *settings.Broker,
+	ctx context.Context, one *topic, i int32, config log.Config, s *settings.Broker, firstEpoch int32,
 ) (*replication.Partition, error) {
 	id := replication.PartitionID{TopicID: one.ID, Partition: i}
 	record := &one.Partitions[i]
@@ -101,7 +103,7 @@ func (t *topics) openPartition(
 	}
 	p, err := t.b.node.OpenPartition(ctx, replication.Spec{
 		ID: id, Topic: one.Name, Voters: founders, Replicas: record.Replicas, Joins: !slices.Contains(founders, s.NodeID),
-		Existed: t.disk.mayHaveLost(id), LostTerm: t.disk.lostTerm(id),
+		Existed: t.disk.mayHaveLost(id), LostTerm: t.disk.lostTerm(id), FirstEpoch: firstEpoch,
 		Log: config, Recovery: recoveryOf(record), OnDemand: !record.Moving(),
 	})
 	if err != nil {

@@ -19,9 +19,25 @@ import (
 // After a restart, a partition without a directory was either never founded or lost. The slot file distinguishes the
 // two, because a group saves its first vote there before it stores a record.
 
-// firstLeaderEpoch is the term of a new group's first leader: term 1 has no leader, only
+// FirstLeaderEpoch is the term of a new group's first leader, unless Spec.FirstEpoch is higher: term 1 has no leader, only
 // the first configuration.
-const firstLeaderEpoch = 2
+const FirstLeaderEpoch = 2
+
+// termFrom returns the term in which a replica with the given saved term begins. That is at least the one before its group's
+// first leader. No vote is cast in that term, so it need not be saved.
+func (p *Partition) termFrom(saved uint64) uint64 {
+	return max(saved, uint64(max(p.firstEpoch, FirstLeaderEpoch))-1)
+}
+
+// HighestEpoch returns the leader epoch of the partition or, if it has no working leader, the lowest that the next one can have.
+func (p *Partition) HighestEpoch() int32 {
+	l := p.Leadership()
+	g := p.group.Load()
+	if l.Serving() >= 0 || g == nil {
+		return l.Epoch
+	}
+	return max(l.Epoch, int32(g.term())) + 1
+}
 
 // maxConcurrentFoundings is the maximum number of partitions of a node that create their files concurrently. Their
 // elections are not limited, and share syncs.
@@ -70,7 +86,7 @@ func (p *Partition) canDeferFounding(spec Spec) bool {
 // ready leader. It does not block.
 func (p *Partition) awaitFirstUse() {
 	p.unfounded.Store(true)
-	epoch := max(int32(p.node.slots.stateOf(p.id).term)+1, firstLeaderEpoch) // the term of its first election
+	epoch := int32(p.termFrom(p.node.slots.stateOf(p.id).term)) + 1 // the term of its first election
 	o := &p.proposer
 	o.mu.Lock()
 	defer o.mu.Unlock()

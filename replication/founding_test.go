@@ -56,7 +56,7 @@ func TestUnusedPartitionIsServed(t *testing.T) {
 			t.Errorf("%d goroutines, folder %v, unfounded %v; want %d, false, true", got, hasFolder(disk, p), p.IsUnfounded(), before)
 		}
 		was := p.Leadership()
-		want := (Leadership{Leader: 1, Epoch: firstLeaderEpoch, Ready: true})
+		want := (Leadership{Leader: 1, Epoch: FirstLeaderEpoch, Ready: true})
 		if was != want || !slices.Equal(p.Voters(), []int32{1}) || !slices.Equal(p.InSync(), []int32{1}) || p.Fenced() {
 			t.Errorf("leadership %+v, voters %v, in sync %v, fenced %v", was, p.Voters(), p.InSync(), p.Fenced())
 		}
@@ -108,7 +108,7 @@ func checkEmpty(t *testing.T, l *log.Log) {
 	if size, err := l.SizeBefore(0); size != 0 || err != nil || l.Size() != 0 || len(l.Producers()) != 0 {
 		t.Errorf("size %d, %d before 0, %v, producers %v", l.Size(), size, err, l.Producers())
 	}
-	if epoch, end := l.EpochEnd(firstLeaderEpoch); epoch != firstLeaderEpoch || end != 0 {
+	if epoch, end := l.EpochEnd(FirstLeaderEpoch); epoch != FirstLeaderEpoch || end != 0 {
 		t.Errorf("epoch %d ends at %d", epoch, end)
 	}
 	if err := l.Append([]log.Entry{{Index: 1, Term: 1, Kind: log.KindNoop}}); !errors.Is(err, log.ErrClosed) {

@@ -272,6 +272,8 @@ func (n *Node) openAndStart(spec Spec, busy chan struct{}) (*Partition, error) {
 		queue:    semaphore.NewWeighted(maxQueuedBytes),
 		closing:  make(chan struct{}),
 		reflush:  make(chan struct{}, 1),
+
+		firstEpoch: spec.FirstEpoch,
 	}
 	p.proposer.p, p.proposer.checkRound = p, p.proposer.checkProposals
 	p.proposer.view.Store(&view{leadership: Leadership{Leader: -1, Epoch: -1}})

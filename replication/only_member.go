@@ -40,7 +40,7 @@ func (g *group) startAlone(v *slot) (bool, error) {
 		return false, nil
 	}
 	g.alone = &onlyMember{slot: v, logStarts: logStarts}
-	g.alone.term.Store(max(v.value.term, 1)) // the term of the first configuration
+	g.alone.term.Store(p.termFrom(v.value.term))
 	g.state.adoptSnapshot()
 	return true, nil
 }

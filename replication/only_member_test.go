@@ -89,7 +89,7 @@ func TestAnOnlyMemberStoresWhatRaftWould(t *testing.T) {
 	}
 	alone, viaRaft := play(false), play(true)
 	for i := range alone {
-		if alone[i] != viaRaft[i] || alone[i].term != uint64(firstLeaderEpoch+i) {
+		if alone[i] != viaRaft[i] || alone[i].term != uint64(FirstLeaderEpoch+i) {
 			t.Errorf("start %d: %+v without Raft, and %+v with it", i+1, alone[i], viaRaft[i])
 		}
 	}

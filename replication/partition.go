@@ -46,6 +46,8 @@ type Spec struct {
 	// LostTerm is an upper bound of the terms that this node may have stored on an earlier disk, or 0. If too few other
 	// replicas remember the group's term, the group continues above LostTerm, so that its leader epoch does not fall.
 	LostTerm uint64
+	// FirstEpoch is the lowest leader epoch of the partition. Values below FirstLeaderEpoch have no effect.
+	FirstEpoch int32
 	// Replicas lists the nodes that hold the partition according to the cluster's metadata, the preferred leader first;
 	// SetPreferred updates it. A replica that may have lost entries queries them. It is nil for the metadata's own group.
 	Replicas []int32
@@ -91,9 +93,12 @@ type Partition struct {
 	dir      string
 	logger   *slog.Logger
 	proposer proposer
-	voters   []int32             // initial members; Raft's configuration supersedes them
-	existed  bool                // Spec.Existed
-	lostTerm uint64              // Spec.LostTerm
+	voters   []int32 // initial members; Raft's configuration supersedes them
+	existed  bool    // Spec.Existed
+	lostTerm uint64  // Spec.LostTerm
+
+	firstEpoch int32 // Spec.FirstEpoch
+
 	recovery Recovery            // Spec.Recovery
 	sync     bool                // Spec.Sync
 	prompt   bool                // Spec.Prompt

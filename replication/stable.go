@@ -39,9 +39,7 @@ type stable struct {
 
 func newStable(s *slots, v *slot, g *group) *stable {
 	value, t := v.value, g.transport
-	if value.term == 0 {
-		value.term = 1 // the term of the first configuration; no vote is cast in it
-	}
+	value.term = g.partition.termFrom(value.term)
 	checkVote := func(term uint64, candidate []byte) error {
 		if node, _ := candidateNode(candidate); node != t.self {
 			return nil // the request was checked when it arrived

@@ -269,7 +269,8 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 			out.IDs, err = decideProducerIDs(img, c.ProducerIDs.Broker, firstProducerID(m.cfg.FirstProducerID, in.time))
 			return []command{{ProducerIDs: out.IDs}}, err
 		case c.Reset != nil:
-			return decideReset(img, m.resetFeatures(img), in.time)
+			commands, err = decideReset(img, m.resetFeatures(img), in.time)
+			return append(commands, decideFirstEpoch(img, c.Reset.HighestEpoch)...), err
 		case len(c.Forget) > 0:
 			return decideForget(img, c.Forget, in.time), nil
 		case c.MoveClock != nil:

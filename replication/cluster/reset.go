@@ -8,14 +8,17 @@ import (
 )
 
 // resetRequest asks to return the cluster to its state when it was founded.
-type resetRequest struct{}
+type resetRequest struct {
+	HighestEpoch int32 `json:"highestEpoch,omitempty"` // of the leaders of all partitions
+}
 
 // Reset deletes all topics, and reverts the changes made while the cluster ran: dynamic configurations, quotas, ACLs,
 // feature levels and the clock. The brokers stay registered, and producer ids, topic ids and epochs are not reused.
+// If highestEpoch, the highest leader epoch of any partition, is above Image.FirstLeaderEpoch, later partitions begin above it.
 //
 // Errors: NOT_CONTROLLER.
-func (m *Metadata) Reset(ctx context.Context) error {
-	_, err := m.change(ctx, change{Reset: &resetRequest{}})
+func (m *Metadata) Reset(ctx context.Context, highestEpoch int32) error {
+	_, err := m.change(ctx, change{Reset: &resetRequest{highestEpoch}})
 	return err
 }
 
@@ -41,6 +44,9 @@ func decideReset(img *Image, founded map[string]int16, time int64) (commands []c
 		commands = append(commands, command{MoveClock: &moveClock{Time: time}})
 	}
 	for _, r := range slices.SortedFunc(maps.Keys(img.configs), func(a, b Resource) int { return cmp.Compare(configKey(a), configKey(b)) }) {
+		if r == resetState {
+			continue
+		}
 		commands = append(commands, command{SetConfigs: &setConfigs{Resource: r, Values: difference(img.configs[r], nil)}})
 	}
 	for _, q := range img.Quotas() {

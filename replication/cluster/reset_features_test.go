@@ -15,7 +15,7 @@ func TestResetRestoresShareVersion1OfTheFounding(t *testing.T) {
 	if got := m.Image().Feature(ShareVersion); err != nil || got != 2 {
 		t.Errorf("after the upgrade: got level %d and %v, want level 2", got, err)
 	}
-	err = m.Reset(t.Context())
+	err = m.Reset(t.Context(), 0)
 	if got := m.Image().Feature(ShareVersion); err != nil || got != 1 {
 		t.Errorf("after the reset: got level %d and %v, want level 1", got, err)
 	}
@@ -23,7 +23,7 @@ func TestResetRestoresShareVersion1OfTheFounding(t *testing.T) {
 
 func TestResetRestoresShareVersion2(t *testing.T) {
 	m := start(t, shardtest.New(), Config{})
-	err := errors.Join(m.UpdateFeatures(t.Context(), []FeatureUpdate{{ShareVersion, 1, SafeDowngrade}}, false), m.Reset(t.Context()))
+	err := errors.Join(m.UpdateFeatures(t.Context(), []FeatureUpdate{{ShareVersion, 1, SafeDowngrade}}, false), m.Reset(t.Context(), 0))
 	if got := m.Image().Feature(ShareVersion); err != nil || got != 2 {
 		t.Errorf("got level %d and %v, want level 2", got, err)
 	}

@@ -42,6 +42,7 @@ func (m *Metadata) TermBounds(offset int64) (map[replication.PartitionID]uint64,
 type termCount struct {
 	next    int64            // offset of the next command
 	common  int64            // the allowance for all starts of brokers so far
+	raised  int64            // how far resets have raised the first leader epoch
 	topics  map[UUID][]int64 // the bound of each partition, minus common
 	buffers record.Buffers
 }
@@ -68,6 +69,9 @@ func (t *termCount) addBatches(data []byte) error {
 }
 
 func (t *termCount) add(c command) {
+	if epoch, changes := c.firstEpoch(); changes {
+		t.raised = int64(epoch) - replication.FirstLeaderEpoch
+	}
 	switch {
 	case c.Register != nil:
 		t.common += termAllowance
@@ -88,7 +92,7 @@ func (t *termCount) add(c command) {
 }
 
 func (t *termCount) addPartitions(topic UUID, n int) {
-	t.topics[topic] = append(t.topics[topic], slices.Repeat([]int64{termAllowance - t.common}, n)...)
+	t.topics[topic] = append(t.topics[topic], slices.Repeat([]int64{t.raised + termAllowance - t.common}, n)...)
 }
 
 func (t *termCount) bounds() map[replication.PartitionID]uint64 {
