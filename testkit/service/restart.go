@@ -128,7 +128,7 @@ func (h *Harness) crashAgain(ctx context.Context, hit fault.Hit) error {
 func (h *Harness) tolerateLocked(p *Program) error {
 	text := fmt.Sprintf("%s has ended with %s", p.subjectLocked(), p.status.Exit)
 	switch {
-	case !slices.ContainsFunc(h.round.rules, h.hasHit):
+	case !slices.ContainsFunc(h.round.rules, h.hasMatched):
 		return errors.New(text)
 	case !p.status.Failed:
 		return errors.New(text + ". Only a service that ends with an error is started again")
@@ -138,6 +138,12 @@ func (h *Harness) tolerateLocked(p *Program) error {
 	h.round.exits++
 	h.round.happened = append(h.round.happened, "started again after "+p.status.Exit)
 	return nil
+}
+
+// hasMatched is like hasHit, but includes a hit that is not done. A client can get its error, and exit, before that.
+func (h *Harness) hasMatched(rule string) bool {
+	isMatched := func(s fault.Standing) bool { return s.ID == rule && s.Matched > 0 }
+	return slices.ContainsFunc(h.config.Faults.List(), isMatched) || h.hasHit(rule)
 }
 
 // hasHit reports whether the rule with this ID has hit a request.
