@@ -84,6 +84,7 @@ package broker
 //	clear.go                deletes the records of all topics; clear_partitions.go has the leaders' part, clear_clients.go the notes
 //	clear_streams.go        the changelogs of Kafka Streams that a clear keeps
 //	reset.go                deletes everything between two tests; reset_check.go checks what can be loaded afterwards
+//	reset_groups.go         finds the groups whose members have ended before a reset
 //	exclusive_access.go     lets one client go first, on all brokers
 //	clock.go                moves the cluster's clock forward
 //	topic_rules.go          validates topics and groups without a running broker
