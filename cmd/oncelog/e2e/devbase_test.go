@@ -30,7 +30,9 @@ func TestTopicAndSchemaHoldForEachFixtureAndReset(t *testing.T) {
 	users, _ := other.run("", "save") // with the id 1, which --schema gets at the start
 	other.run(`{"id":8}`, "produce orders --schema "+dir+"user.avsc")
 	ownSchema, _ := other.run("", "save --topic orders")
-	fixtures := schemaFiles(t, map[string]string{"orders": orders, "users": users + orders, "own": ownSchema + `{"topic":"orders","value_json":{"id":9}}`})
+	fixtures := schemaFiles(t, map[string]string{
+		"orders": orders, "users": users + orders, "own": ownSchema + `{"topic":"orders","value_json":{"id":9}}`,
+	})
 	const encoded = `={"id":1,"of":"value"};{"id":2,"of":"key"}=text;`
 
 	for _, flags := range sweep.Slice(0, []string{"--faults", "--brokers 3", "--brokers 3 --processes"}) {
