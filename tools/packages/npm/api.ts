@@ -52,7 +52,7 @@ export async function askToEnd(console: string, method: string, path: string, qu
 }
 
 /** Cancels the requests of eachFault and of its callbacks, which would otherwise reach the broker during the next test. */
-export const cancellation = new AsyncLocalStorage<AbortSignal>()
+export const cancellation = new AsyncLocalStorage<{ signal?: AbortSignal }>()
 
 /** Throws an error if the broker has no console. */
 export function requireConsole(console: string): void {
@@ -67,7 +67,8 @@ export async function ask(
   const url = new URL(path, console)
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, String(value))
   const token = new URL(console).searchParams.get('token') // if clients must log in
-  const asking = request(url, { method, signal: cancellation.getStore(), headers: token === null ? {} : { authorization: `Bearer ${token}` } })
+  const headers = token === null ? {} : { authorization: `Bearer ${token}` }
+  const asking = request(url, { method, headers, signal: cancellation.getStore()?.signal })
   if (timeout > 0) {
     asking.setTimeout(timeout, () => {
       unresponsive.add(console)

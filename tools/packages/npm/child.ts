@@ -35,7 +35,7 @@ export function launch(command: string, flags: string[], print: (text: string) =
       for (const handle of handles) handle.ref()
       child.stdin.end()
       if (byForce) child.kill('SIGKILL')
-      await ended
+      await Promise.allSettled([ended]) // firstLine has the error if it could not be started
     }
   }
 }

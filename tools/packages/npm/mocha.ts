@@ -1,4 +1,5 @@
 // Follows the tests of Mocha. It wraps methods of Mocha's runner, because a hook cannot fail just its test, nor precede a suite's hooks.
+import { cancellation } from './api'
 import { begin, end, endBody, innermostSuite, onlyTest, outsideOfTest, runAll, suites, type Runner } from './outcomes'
 
 interface MochaTest {
@@ -48,7 +49,8 @@ function wrap({ hook, hookDown, runTest, hookUp }: Omit<MochaRunner, 'test'>): O
       const { test } = this
       runTest.call(this, error => {
         if (error) failures.set(test, error)
-        after(endBody(test), verdict => { done(error ?? verdict) })
+        // A callback of eachFault can have ended the body, as by this.timeout, and the later tests would inherit its cancellation.
+        cancellation.exit(() => { after(endBody(test), verdict => { done(error ?? verdict) }) })
       })
     },
     hookUp(name, done) {

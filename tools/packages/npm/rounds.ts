@@ -49,11 +49,14 @@ export async function eachFault(console: string, steps: Record<'send' | 'check',
       body = failure === undefined ? {} : { error: textOf(failure.cause) }
     }
   }
+  const context: { signal?: AbortSignal } = { signal: controller.signal }
   try {
-    await cancellation.run(controller.signal, follow)
+    await cancellation.run(context, follow)
   } catch (error) {
     if (!controller.signal.aborted) await end().catch((other: unknown) => { process.emitWarning(String(other), 'OncelogWarning') })
     throw controller.signal.reason ?? error
+  } finally {
+    delete context.signal // a client that a callback has created can outlive the test
   }
   isOver = true
 }

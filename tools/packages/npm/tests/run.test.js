@@ -16,7 +16,9 @@ const sendTo = kafka => n => kafka.send('orders', { key: String(n), value: { id:
 describe('a service', { concurrency: true }, () => {
   test('gets its address, variables and directory, and a wait fails with its exit code and output', async () => {
     await using kafka = await oncelog.start()
-    const script = 'const { env, argv, cwd, exit } = process; console.log(`${[env.KAFKA_BOOTSTRAP_SERVERS, env.OWN, argv[1], cwd()]}`); exit(3)'
+    const script = `const { env, argv, cwd, exit } = process
+      console.log([env.KAFKA_BOOTSTRAP_SERVERS, env.OWN, argv[1], cwd()].join())
+      exit(3)`
     await kafka.run('node', '-e', script, 7, { env: { OWN: 'a=b,{brokers}' }, cwd: pathToFileURL(tmpdir()) })
     const output = [kafka.bootstrap, 'a=b', kafka.bootstrap, 7, realpathSync(tmpdir())].join()
     await assert.rejects(kafka.waitUntilIdle(), ({ message }) => message.includes('exit code 3') && message.includes(output))

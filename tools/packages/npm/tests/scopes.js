@@ -36,14 +36,19 @@ module.exports = ({ describe, it, before, after, beforeEach, afterEach }, brief)
         await kafka.run('node', 'service.mjs') // it joins a group, for which the first round waits
         await kafka.waitUntilIdle()
       })
-      brief('fails_by_its_timeout', 1500, () => {
-        loop = kafka.eachFault(() => resumed.promise.then(() => kafka.send('late', 'a')), () => kafka.send('late', 'b'))
+      brief('fails_by_its_timeout', 1500, function () {
+        loop = kafka.eachFault(async () => {
+          this?.timeout?.(100) // Mocha then goes on in the asynchronous context of this callback
+          await resumed.promise
+          await kafka.send('late', 'a')
+        }, () => kafka.send('late', 'b'))
         return loop
       })
     })
     describe('and then', () => {
       it('passes_after_a_timeout', async () => {
         assertEnded()
+        await kafka.send('orders', 'only the requests of the loop are refused')
         resumed.resolve()
         await assert.rejects(loop, /the test has ended before eachFault/)
         await assert.rejects(kafka.records('late'), /does not exist/)
