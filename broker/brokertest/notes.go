@@ -34,6 +34,9 @@ func (s *Server) noteUnread() error {
 	if s == nil || s.closed.Load() || len(s.faults.reads.Topics()) == 0 && !s.faults.steps.HasWaited() {
 		return nil
 	}
+	if h := s.faults.harness.Load(); h != nil && h.HasReported(time.Time{}) { // that round has ended before its check
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), unreadTime)
 	defer cancel()
 	return s.await(func(c *await.Cluster) error {

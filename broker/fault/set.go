@@ -38,7 +38,7 @@ type Set struct {
 	lasts     int           // lasting hits that are not over and requests that are behind, including those of removed rules
 	moved     chan struct{} // closed and replaced whenever a hit is queued or done, or a rule is removed
 	events    *event.Ring
-	crashes   chan Hit // nil unless a service runs; see Crashes
+	crashes   crashes
 }
 
 // A trafficHolder holds what the proxy has seen of its clients, for the rules and the waits; see traffic.Of.
@@ -151,7 +151,7 @@ func (s *Set) AddUntil(r Rule, until <-chan struct{}) (string, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.Crashes() && s.crashes == nil {
+	if r.Crashes() && s.crashes.hits == nil {
 		return "", errNoService
 	}
 	if len(s.rules) >= MaxRules {

@@ -17,6 +17,7 @@ const NoProgress = "no client has written or committed progress during or after 
 type Progress struct {
 	mu      sync.Mutex // guards the fields below
 	steps   int64
+	polls   int64
 	offsets map[position]int64
 }
 
@@ -34,6 +35,13 @@ func (p *Progress) Steps() int64 {
 	return p.steps
 }
 
+// Polls returns a number that grows when a client fetches or asks for metadata, as it does while it waits for input.
+func (p *Progress) Polls() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.polls
+}
+
 // MayBeProgress reports whether See needs the decoded request with this API key.
 func MayBeProgress(api kmsg.Key) bool {
 	return api == kmsg.OffsetCommit || api == kmsg.ShareFetch || api == kmsg.ShareAcknowledge
@@ -43,6 +51,9 @@ func MayBeProgress(api kmsg.Key) bool {
 func (p *Progress) See(api kmsg.Key, request kmsg.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if api == kmsg.Fetch || api == kmsg.ShareFetch || api == kmsg.Metadata {
+		p.polls++
+	}
 	moved := api == kmsg.Produce || api == kmsg.TxnOffsetCommit || api == kmsg.EndTxn
 	switch request := request.(type) {
 	case *kmsg.OffsetCommitRequest:

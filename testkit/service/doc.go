@@ -13,6 +13,6 @@
 //	restart.go   kills them at a hit, starts them again, and finds out when they are back
 //	watch.go     lets a wait allow for a start, and fail at an exit
 //	steps.go     finds the steps of the service in the events; plan.go turns them into faults
-//	rounds.go    causes these faults, one round after the other; report.go describes a failure
+//	rounds.go    causes these faults, one round after the other; idle.go has its waits, and report.go describes a failure
 //	handler.go   serves all of this by HTTP
 package service

@@ -50,11 +50,12 @@ type Harness struct {
 	mu         sync.Mutex // guards the fields below, and Program.status
 	changed    chan struct{}
 	programs   []*Program
-	restarting bool   // from a hit or a tolerated exit until all programs run again
-	restarts   int    // counts those
-	start      *start // nil unless the programs run, but have yet to take up their work
-	failure    error  // not nil from an unexpected exit until the program is detached
-	round      round  // zero outside of each_fault
+	restarting bool          // from a hit or a tolerated exit until all programs run again
+	restarts   int           // counts those
+	firstStart time.Duration // how long the last first start took
+	start      *start        // nil unless the programs run, but have yet to take up their work
+	failure    error         // not nil from an unexpected exit until the program is detached
+	round      round         // zero outside of each_fault
 	rounds     *Rounds
 	reported   report // the last failure of each_fault
 }

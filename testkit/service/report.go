@@ -56,7 +56,7 @@ func (r *Rounds) summary() string {
 	r.h.mu.Lock()
 	happened = append(happened, r.h.round.happened...)
 	r.h.mu.Unlock()
-	if !r.failingSince.IsZero() {
+	if r.wasLate {
 		happened = append(happened, "passed when the check was repeated")
 	}
 	line := fmt.Sprintf("%3d %s", r.number, phrase.Printable(r.name()))

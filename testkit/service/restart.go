@@ -25,6 +25,10 @@ import (
 const (
 	// pollPause is the time between two looks at a service that is starting.
 	pollPause = 100 * time.Millisecond
+	// longestPollPause is what that time grows to during a slow start.
+	longestPollPause = time.Second
+	// silentTime is added to twice the first start, for a restart whose end no group shows.
+	silentTime = 5 * time.Second
 	// autoCommitTime is how long a write hangs before its crash, unless each_fault has measured the service. Clients commit every
 	// 5 s by default.
 	autoCommitTime = 6 * time.Second
@@ -36,12 +40,14 @@ const (
 //
 // A first start ends when a client joins a group, commits or writes. A restart ends when as many groups as before are stable, with a
 // new member among them. It counts groups, and does not name them, because a service can choose a new name at each start.
+// If no group has lost a member, a restart ends like a first start, or else at its limit, because the service may have no work.
 type start struct {
 	began   time.Time
 	isFirst bool
-	after   uint64          // for a first start: the number of the last event before it
+	after   uint64          // the number of the last event before it
 	groups  int             // for a restart: how many groups had a connected member before it
 	former  map[string]bool // for a restart: the IDs of the members before it
+	limit   time.Duration   // for a restart
 }
 
 // A round holds what the supervisor must know of the present round of each_fault, and what it has done in it.
@@ -90,7 +96,7 @@ func (h *Harness) supervise(ctx context.Context, hits <-chan fault.Hit) error {
 	h.mu.Unlock()
 	var poll <-chan time.Time
 	if starting != nil && !hasFailed {
-		poll = time.After(pollPause)
+		poll = time.After(min(max(time.Since(starting.began)/20, pollPause), longestPollPause))
 	}
 	select {
 	case <-ctx.Done():
@@ -98,29 +104,12 @@ func (h *Harness) supervise(ctx context.Context, hits <-chan fault.Hit) error {
 	case <-poll:
 		return h.followStart(ctx, starting)
 	case hit := <-hits:
-		if hasFailed {
-			return nil
+		if !hasFailed {
+			return h.restart(ctx, &hit)
 		}
-		err := h.restart(ctx, &hit)
-		select {
-		case late := <-hits:
-			return errors.Join(err, h.crashAgain(ctx, late))
-		default:
-			return err
-		}
+		h.update(h.config.Faults.CrashDone)
 	}
 	return nil
-}
-
-// crashAgain carries out a hit that has arrived during a restart, unless it was one of the process that is dead now.
-func (h *Harness) crashAgain(ctx context.Context, hit fault.Hit) error {
-	h.mu.Lock()
-	isOfDead := h.start == nil || hit.At.Before(h.start.began)
-	h.mu.Unlock()
-	if isOfDead {
-		return nil
-	}
-	return h.restart(ctx, &hit)
 }
 
 // tolerateLocked counts the exit of p, or returns an error if that is unexpected. A service may exit with an error after a fault
@@ -159,7 +148,9 @@ func (h *Harness) restart(ctx context.Context, crash *fault.Hit) error {
 		h.restarting = true
 		h.restarts++
 		programs = slices.Clone(h.programs)
+		h.measureLocked()
 		earlier = *cmp.Or(h.start, new(start))
+		earlier.limit = min(2*h.firstStart+silentTime, startTime/2)
 		earlier.groups = max(earlier.groups, h.round.groups)
 		commitTime = cmp.Or(h.round.commitTime, autoCommitTime)
 	})
@@ -174,6 +165,9 @@ func (h *Harness) restart(ctx context.Context, crash *fault.Hit) error {
 		}
 		return cmp.Or(err, h.cleanUp(ctx, c))
 	})
+	if crash != nil {
+		h.config.Faults.CrashDone()
+	}
 	if err == nil {
 		next.began = time.Now()
 		next.after = h.config.Events.Last()
@@ -202,7 +196,7 @@ func (s start) again(ctx context.Context, c *await.Cluster) (*start, error) {
 		}
 	}
 	s.groups = max(s.groups, len(connected(groups)))
-	s.isFirst = s.isFirst && s.groups == 0
+	s.isFirst = false
 	return &s, nil
 }
 
@@ -321,12 +315,8 @@ func (h *Harness) abortOpen(ctx context.Context, c *await.Cluster, selects func(
 
 // followStart ends s if the service has taken up its work.
 func (h *Harness) followStart(ctx context.Context, s *start) error {
-	isOver := !s.isFirst
-	if s.isFirst {
-		isOver = h.hasWorkedAfter(ctx, s.after)
-	}
+	var groups []await.GroupSessions
 	if len(s.former) > 0 || s.groups > 0 {
-		var groups []await.GroupSessions
 		err := h.withCluster(nil, func(c *await.Cluster) (err error) {
 			groups, err = removeDead(ctx, c, func(member string) bool { return s.former[member] })
 			return err
@@ -334,16 +324,47 @@ func (h *Harness) followStart(ctx context.Context, s *start) error {
 		if err != nil {
 			return fmt.Errorf("oncelog could not restart the service: %w", err)
 		}
-		isOver = isOver && s.hasAll(groups)
+	}
+	var isOver bool
+	if s.hasLostMember(groups) {
+		isOver = s.hasAll(groups)
+	} else {
+		isOver = h.hasWorkedAfter(ctx, s.after) || !s.isFirst && time.Since(s.began) >= s.limit
 	}
 	if isOver {
 		h.update(func() {
 			if h.start == s {
+				h.measureLocked()
 				h.start = nil
 			}
 		})
 	}
 	return nil
+}
+
+// measureLocked records the length of the present start, which ends now, if it is a first one.
+func (h *Harness) measureLocked() {
+	if h.start != nil && h.start.isFirst {
+		h.firstStart = time.Since(h.start.began)
+	}
+}
+
+// hasLostMember reports whether a member from before s has gone. Otherwise the groups are those of other clients, such as the test.
+func (s *start) hasLostMember(groups []await.GroupSessions) bool {
+	survivors := 0
+	kept := 0 // the groups that have one
+	for _, g := range groups {
+		before := survivors
+		for _, m := range g.Members {
+			if s.former[m.ID] && !m.IsClosed {
+				survivors++
+			}
+		}
+		if survivors > before {
+			kept++
+		}
+	}
+	return s.groups > 0 && (kept < s.groups || survivors < len(s.former))
 }
 
 // hasAll reports whether the groups are as they must be at the end of s.
@@ -356,7 +377,7 @@ func (s *start) hasAll(groups []await.GroupSessions) bool {
 		}
 		hasNewMember = hasNewMember || slices.ContainsFunc(g.Members, func(m await.Session) bool { return !s.former[m.ID] })
 	}
-	return s.groups == 0 || stable >= s.groups && hasNewMember
+	return stable >= s.groups && hasNewMember
 }
 
 // hasWorkedAfter reports whether a client has joined a group, committed or written since the event with this number.

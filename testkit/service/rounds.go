@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
@@ -31,12 +30,6 @@ const (
 	longestCheckPause = 2 * time.Second
 	// maxMisses is the number of rounds within which the rules of a trial must hit.
 	maxMisses = 3
-	// learningTimeout is that of the waits before a round was measured. Kafka Streams commits every 30 s in each of its stages.
-	learningTimeout = 120 * time.Second
-	// slowRounds is how many times a round without a fault is added to the timeout of the later waits.
-	slowRounds = 3
-	// absenceTime is how long a group of the service may be without members.
-	absenceTime = 15 * time.Second
 )
 
 // Options selects the faults of Rounds by their names.
@@ -81,12 +74,15 @@ type Rounds struct {
 	notes []string      // for the next one
 	noted map[string]bool
 
-	number  int           // of the present round
-	mark    uint64        // the number of the last event before it
-	history []string      // a line for each earlier round
-	idleAt  time.Time     // when the last wait ended
-	took    time.Duration // from the end of one wait to that of the next, without a fault; 0 until that is known
-	groups  []string      // those with a connected member before the newest trial
+	number     int           // of the present round
+	mark       uint64        // the number of the last event before it
+	history    []string      // a line for each earlier round
+	idleAt     time.Time     // when the last wait ended
+	idleBefore time.Time     // when the last wait before this round ended
+	took       time.Duration // from the end of one wait to that of the next, without a fault; 0 until that is known
+	groups     []string      // those with a connected member before the newest trial
+	abandoned  []string      // those that the service has replaced with others at a restart
+	restarts   int           // of the service before the newest trial
 
 	learned []observation   // of the first rounds
 	written map[string]bool // the topics that the service writes without a fault, or whose handler has its trials
@@ -101,6 +97,7 @@ type Rounds struct {
 	caused  int       // the trials whose rules have hit
 
 	failingSince time.Time // of the check of this round; zero until it fails
+	wasLate      bool      // the check has passed only when it was repeated, so the round has a second wait and check
 }
 
 // Begin starts the rounds of a test, and ends any earlier ones. The caller calls Next until the test is over, and then End.
@@ -178,6 +175,10 @@ func (r *Rounds) advance(ctx context.Context, problem error) (Instruction, error
 		return Instruction{Do: Check}, r.awaitWork(ctx)
 	case problem != nil:
 		return r.repeatCheck(ctx, problem)
+	case !r.failingSince.IsZero() && !r.wasLate: // the service has worked after the wait, and may not have finished
+		r.wasLate = true
+		r.failingSince = time.Time{}
+		return Instruction{Do: Check}, r.awaitWork(ctx)
 	}
 	if err := r.endRound(ctx); err != nil {
 		return Instruction{}, err
@@ -187,11 +188,8 @@ func (r *Rounds) advance(ctx context.Context, problem error) (Instruction, error
 
 // beginFirst waits until the service is ready for the first input.
 func (r *Rounds) beginFirst(ctx context.Context) (Instruction, error) {
-	if err := r.awaitIdle(ctx); err != nil {
+	if err := r.awaitReady(ctx); err != nil {
 		return Instruction{}, err
-	}
-	for s := range observe(r.h.config.Events.All, r.h.scope(), 0).steps { // a service can write a topic at each start
-		r.written[s.topic] = r.written[s.topic] || s.isWrite()
 	}
 	r.number = -1
 	return r.beginRound(ctx)
@@ -205,7 +203,9 @@ func (r *Rounds) beginRound(ctx context.Context) (Instruction, error) {
 	}
 	r.number++
 	r.mark = r.h.config.Events.Last()
+	r.idleBefore = r.idleAt
 	r.failingSince = time.Time{}
+	r.wasLate = false
 	r.hasHit = false
 	if isTrialOver {
 		if err := r.beginTrial(ctx); err != nil {
@@ -233,11 +233,16 @@ func (r *Rounds) name() string {
 
 // beginTrial adds the rules of the next trial.
 func (r *Rounds) beginTrial(ctx context.Context) error {
-	groups, err := r.connectedGroups(ctx)
+	var groups []string
+	err := r.h.withCluster(nil, func(c *await.Cluster) (err error) {
+		groups, err = connectedNames(ctx, c)
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	r.groups = groups
+	r.restarts = r.h.state().restarts
 	r.trial = new(r.plan[0])
 	r.plan = r.plan[1:]
 	r.began = time.Now()
@@ -262,67 +267,15 @@ func (r *Rounds) beginTrial(ctx context.Context) error {
 
 // awaitWork waits until the service has done the work of the round.
 func (r *Rounds) awaitWork(ctx context.Context) error {
-	before := r.idleAt
 	if err := r.awaitIdle(ctx); err != nil {
 		return err
 	}
 	if r.trial == nil {
-		r.took = r.idleAt.Sub(before)
+		r.took = r.idleAt.Sub(r.idleBefore)
 	}
 	// A hit during the check counts for the next round, whose wait covers its effects.
 	r.hasHit = r.ruleIDs != nil && !slices.ContainsFunc(r.ruleIDs, func(id string) bool { return !r.h.hasHit(id) })
 	return nil
-}
-
-func (r *Rounds) awaitIdle(ctx context.Context) error {
-	timeout := learningTimeout
-	if r.trial != nil {
-		timeout = await.IdleTimeout + slowRounds*r.took
-	}
-	wait := func(ctx context.Context) error {
-		ctx, cancel := context.WithCancelCause(ctx)
-		var follower sync.WaitGroup
-		defer follower.Wait()
-		defer cancel(nil)
-		follower.Go(func() { cancel(r.followGroups(ctx)) })
-		err := r.h.withCluster(r.note, func(c *await.Cluster) error { return c.Idle(ctx) })
-		if errors.Is(err, context.Canceled) {
-			return context.Cause(ctx)
-		}
-		return err
-	}
-	err := r.h.watch(ctx, await.Watched{Wait: wait, Timeout: timeout, NeedsService: true})
-	r.idleAt = time.Now()
-	return err
-}
-
-// followGroups returns an error when the service has lacked one of its groups for absenceTime. It returns nil when ctx ends.
-func (r *Rounds) followGroups(ctx context.Context) error {
-	complete := time.Now()
-	for sleep.For(ctx, time.Second) {
-		groups, err := r.connectedGroups(ctx)
-		if err != nil || len(groups) >= len(r.groups) { // the wait itself reports brokers that do not respond
-			complete = time.Now()
-		}
-		if time.Since(complete) >= absenceTime {
-			left := slices.DeleteFunc(slices.Clone(r.groups), func(name string) bool { return slices.Contains(groups, name) })
-			return fmt.Errorf("the service has left its group %s, and has not joined again within %s. Its consumer seems to have stopped",
-				phrase.Printable(left[0]), diagnosis.Seconds(absenceTime))
-		}
-	}
-	return nil
-}
-
-// connectedGroups returns the names of the groups that have a member with an open connection.
-func (r *Rounds) connectedGroups(ctx context.Context) (names []string, err error) {
-	err = r.h.withCluster(nil, func(c *await.Cluster) error {
-		groups, err := groupsOf(ctx, c)
-		for _, g := range connected(groups) {
-			names = append(names, g.Name)
-		}
-		return err
-	})
-	return names, err
 }
 
 // repeatCheck asks for the check again after a pause, until checkTime is over. Only the last failure counts.

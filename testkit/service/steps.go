@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"regexp"
 	"strings"
 
@@ -54,19 +55,25 @@ func isOfTest(e *event.Event) bool {
 // observe returns what the events after the given number show. It needs the earlier ones to know which commits are new.
 func observe(events iter.Seq[*event.Event], scope *idle.Scope, after uint64) observation {
 	type position struct {
-		group, topic string
-		partition    int32
+		topic     string
+		partition int32
 	}
 	o := observation{steps: map[step]bool{}}
-	offsets := map[position]int64{}
-	readers := map[string]map[string]bool{} // by topic: the groups that have committed it, also the ignored ones
+	offsets := map[position]map[string]int64{} // the committed ones, by group
+	readers := map[string]map[string]bool{}    // by topic: the groups that have committed it, also the ignored ones
 	var found []step
 	for e := range events {
 		s, isStep := stepOf(e)
-		if e.Kind == event.Commit {
-			at := position{e.Group, e.Topic, e.Partition}
-			isStep = e.Offset != offsets[at] // a timer repeats the last commit
-			offsets[at] = e.Offset
+		at := position{e.Topic, e.Partition}
+		switch e.Kind {
+		case event.Append: // an offset beyond it is from before a reset, or from a deleted topic of that name
+			maps.DeleteFunc(offsets[at], func(_ string, offset int64) bool { return offset > e.Offset })
+		case event.Commit:
+			if offsets[at] == nil {
+				offsets[at] = map[string]int64{}
+			}
+			isStep = e.Offset != offsets[at][e.Group] // a timer repeats the last commit
+			offsets[at][e.Group] = e.Offset
 		}
 		switch {
 		case !isStep, e.N <= after, !scope.HasTopic(e.Topic):

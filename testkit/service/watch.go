@@ -22,6 +22,7 @@ const (
 type state struct {
 	changed  <-chan struct{}
 	failure  error
+	programs int
 	restarts int
 	isDown   bool   // a program does not run, or is about to be killed
 	start    *start // nil if the service has taken up its work
@@ -30,8 +31,9 @@ type state struct {
 func (h *Harness) state() state {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	isDown := h.restarting || slices.ContainsFunc(h.programs, func(p *Program) bool { return !p.status.isRunning() })
-	return state{changed: h.changed, failure: h.failure, restarts: h.restarts, isDown: isDown, start: h.start}
+	isCrashing := h.restarting || h.config.Faults.IsCrashDue()
+	isDown := isCrashing || slices.ContainsFunc(h.programs, func(p *Program) bool { return !p.status.isRunning() })
+	return state{changed: h.changed, failure: h.failure, programs: len(h.programs), restarts: h.restarts, isDown: isDown, start: h.start}
 }
 
 // Watch runs a wait so that it allows for the starts of the service, and fails as soon as the service ends unexpectedly. The
@@ -62,14 +64,11 @@ func (h *Harness) watch(ctx context.Context, w await.Watched) error {
 			return serviceError{fmt.Errorf("the service has crashed %d times during this wait: give the rule a number of times=", maxRestarts)}
 		}
 		err := s.attempt(ctx, w)
-		select {
-		case <-s.changed:
-			if ctx.Err() == nil {
-				continue
-			}
-		default:
+		now := h.state()
+		hasChanged := now.changed != s.changed || now.isDown != s.isDown // the supervisor may not have seen a hit yet
+		if !hasChanged || ctx.Err() != nil {
+			return err
 		}
-		return err
 	}
 }
 
