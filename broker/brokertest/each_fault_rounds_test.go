@@ -49,7 +49,9 @@ func TestTheVariableSelectsOneFault(t *testing.T) {
 		"crash after write receipts": passes(1, `only the fault "crash after write receipts" was tested`),
 		handled:                      {fault: handled, failure: []string{"Round 2 ", lost}, notes: []string{"only the fault"}},
 		"reject receipts":            fails(`ONCELOG_FAULT="reject receipts" names none`, `"reject write receipts"`),
-		"reject write receipts, then reject write audit": {failure: []string{"could not be caused", "never happened"}, notes: []string{"only the"}},
+		"reject write receipts, then reject write audit": {
+			failure: []string{"could not be caused", "never happened"}, notes: []string{"only the fault"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(service.OnlyVariable, name)
@@ -209,7 +211,8 @@ func TestTheReportOfEachFault(t *testing.T) {
 	})
 	rest := v.failure
 	for _, part := range []string{
-		"Round 10 has failed after this fault: the service was killed just after the broker had stored a write to receipts, and was started again.\n",
+		"Round 10 has failed after this fault: ",
+		"the service was killed just after the broker had stored a write to receipts, and was started again.\n",
 		"  check(10) has failed for 4", "order 10 has a duplicate\n",
 		"\nWhat the broker saw since that fault:\n", "receipts",
 		"\nThe last output of the service:\n", "  process 2 bills order 10\n  process 3 bills order 10\n",

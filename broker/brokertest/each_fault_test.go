@@ -150,10 +150,11 @@ func TestEachFaultWithoutRunLeavesOutTheCrashes(t *testing.T) {
 // Each kind of service passes in its correct form, and fails in a form that only a crash exposes.
 func TestEachFaultWithOtherKindsOfServices(t *testing.T) {
 	var cases []serviceCase
+	exposed := failsAt("crash after write receipts", duplicated)
 	both := func(name string, with setting, faults int, form func(number func(*process, string) string) []program) {
 		cases = append(cases,
 			serviceCase{name: name, setting: with, programs: form(numberByKey), want: passes(faults)},
-			serviceCase{name: name + ", faulty", setting: with, programs: form(numberInMemory), want: failsAt("crash after write receipts", duplicated)})
+			serviceCase{name: name + ", faulty", setting: with, programs: form(numberInMemory), want: exposed})
 	}
 	billerWith := func(consumer ...kgo.Opt) func(func(*process, string) string) []program {
 		return func(number func(*process, string) string) []program {
