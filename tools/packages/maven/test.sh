@@ -82,6 +82,9 @@ cp "$root/tools/packages/runners/maven/Cases.java" plain/src/test/java/orders
 mutual_tls plain
 example orders AgainTest.java
 example orders EachFaultTest.java 's/@Oncelog/&(flags = "--set=oncelog.idle.quiet.ms=100")/'
+for file in EachFaultTest.java SinkTest.java; do
+  [[ $(<"${guides:?}/service-tests.md") == *"$(<"$examples/$file")"* ]] || { echo "service-tests.md does not show $file" >&2 && exit 1; }
+done
 for package in sink early; do example $package SinkTest.java; done
 example sink Sink.java
 example early Sink.java 's/for \(var order : batch\) \{/& orders.commitSync();/'

@@ -35,6 +35,7 @@ class ServiceScopeTest {
 
     @Test
     void aServiceEndsWithTheBodyHoweverThatEnds() {
+        Endings.cleanTeardowns = 0;
         Run run = Run.of(Endings.class);
         assertEquals(1, run.passed(), run.toString());
         assertEquals(List.of("AssertionFailedError", "TimeoutException", "TimeoutException"),
