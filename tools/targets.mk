@@ -125,6 +125,10 @@ outages: build ## compare with Apache Kafka what Java's client can do when one o
 	tools/outages/run.sh bin/oncelog tools/outages/oncelog.tsv
 	$(GO) run -C tools/outages .
 
+failed-writes: build ## count the writes of seven libraries that fail with a broker, and compare that with Apache Kafka
+	$(if $(RECORD),$(GO) run -C tools ./interop/failures -record)
+	$(GO) run -C tools ./interop/failures
+
 interop: build ## run client libraries in several languages, and write docs/results/works-with.md; CELLS=. checks their guarantees for clients.md
 ifdef CELLS
 	cd tools && $(GO) run ./interop/guarantees -only '$(value CELLS)' $(if $(JOBS),-jobs $(JOBS)) $(if $(V),-v) $(if $(QUICK),-quick) \

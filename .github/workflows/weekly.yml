@@ -32,6 +32,7 @@ jobs:
           - run: make followers
           - run: make producers
           - run: make outages
+          - run: make failed-writes
           - {run: make family, minutes: 180}
           - {run: make try, apt: sqlite3, minutes: 180}
           - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
