@@ -75,8 +75,10 @@ func (s waitScene) createOrders(client *kgo.Client, victim, a, b int32) {
 // pass advances the virtual time.
 func (s waitScene) pass(d time.Duration) { <-time.After(d) }
 
+// client returns a client whose pauses between attempts are short, unless options set them.
 func (s waitScene) client(options ...kgo.Opt) *kgo.Client {
-	return ordersClient(s.T, s.healthy, nil, options...)
+	backoff := kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond })
+	return ordersClient(s.T, s.healthy, nil, append([]kgo.Opt{backoff}, options...)...)
 }
 
 // fault adds a rule for the victim, and returns the end of its test.
@@ -231,30 +233,37 @@ func TestOnlyRulesCauseABrokerWait(t *testing.T) {
 
 func TestABrokerWaitEndsWithItsTestOrAReset(t *testing.T) {
 	inWaitScene(t, "test", nil, func(s waitScene) {
-		write, end := s.writer(led), s.fault("kill")
-		s.want(map[string]step{"write": {write, 2 * time.Second}, "end": {func() error {
+		steps := map[string]step{"leader": {s.writer(led), 2 * time.Second}, "follower": {s.writer(followed), 2 * time.Second}}
+		end := s.fault("kill")
+		steps["end"] = step{func() error {
 			s.pass(2 * time.Second)
 			wantHappened(s.T, end)
-			if stored := s.endOffset(led); stored != 2 {
+			if stored := s.endOffset(followed); stored != 2 {
 				return fmt.Errorf("the end of the test has left %d records, want 2", stored)
 			}
 			return nil
-		}, 2 * time.Second}})
-		s.want(map[string]step{"the next test's write": {write, 0}})
+		}, 2 * time.Second}
+		s.want(steps)
+		if !s.serves(s.victim) {
+			s.Error("the broker does not serve the next test")
+		}
 	})
 	inWaitScene(t, "reset", nil, func(s waitScene) {
-		write := s.writer(led)
+		write := s.writer(followed)
 		defer s.fault("kill")()
 		s.want(map[string]step{"write": {write, 2 * time.Second}, "reset": {func() error {
 			s.pass(2 * time.Second)
 			return s.Reset(s.Context())
 		}, 2 * time.Second}})
+		if !s.serves(s.victim) {
+			s.Error("the broker does not serve after the reset")
+		}
 	})
 }
 
-// endOffset returns the high watermark of a partition of orders, without a wait for stalled requests.
+// endOffset returns the high watermark of a partition of orders, as a command sees it, without a wait for stalled requests.
 func (s waitScene) endOffset(partition int32) int64 {
-	ends, err := kadm.NewClient(s.client()).ListEndOffsets(s.Context(), "orders")
+	ends, err := kadm.NewClient(s.client(kgo.ClientID("oncelog"))).ListEndOffsets(s.Context(), "orders")
 	if err = errors.Join(err, ends.Error()); err != nil {
 		s.Error(err)
 	}

@@ -65,7 +65,8 @@ func (s *Server) Fault(t testing.TB, rule string) {
 // pause, isolate, slow-disk and fail-disk, as in "kill api=EndTxn for=2s" or "pause topic=orders".
 //
 // After kill, pause and isolate, writes with acks=all, commits and transactions wait for the broker as on Kafka, for at most
-// broker.session.timeout.ms (9 s). Options.Properties can shorten that time.
+// broker.session.timeout.ms (9 s). A killed broker keeps its partitions and groups for that whole time, and serves no client
+// of the test. Options.Properties can shorten that time.
 //
 // A killed broker starts again when the fault ends, unless the test has started or stopped it since.
 // Its entry in Servers is stale until Start or StartAll renews it, so use the methods of Cluster.

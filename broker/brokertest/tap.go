@@ -215,6 +215,15 @@ type handedOver struct {
 
 func (h *handedOver) Read(b []byte) (int, error) { return h.all.Read(b) }
 
+// SetLinger lets the proxy reset the connection.
+func (h *handedOver) SetLinger(seconds int) error {
+	socket, ok := h.Conn.(interface{ SetLinger(seconds int) error })
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return socket.SetLinger(seconds)
+}
+
 // Pending implements decision.Resumed.
 func (h *handedOver) Pending() []decision.Pending { return h.pending }
 

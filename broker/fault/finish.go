@@ -19,7 +19,7 @@ import (
 // not remember it. Finish can be repeated.
 func (s *Set) Finish(ctx context.Context, id string) error { return s.finish(ctx, id, false) }
 
-// FinishEarly is like Finish, for a test that goes on. Writes then still wait for a broker that the rule has broken.
+// FinishEarly is like Finish, for a test that goes on. Clients then still wait for a broker that the rule has broken.
 // The test must call Finish or Judge for the rule at its end.
 func (s *Set) FinishEarly(ctx context.Context, id string) error { return s.finish(ctx, id, true) }
 

@@ -40,7 +40,7 @@ type Rule struct {
 	Behind int64         // Reorder: how many requests must overtake it
 	Code   int16         // Error
 
-	// Fast spares the writes of clients the wait that follows Kill, Pause and Isolate; see proxy.Stalls. It is not part of
+	// Fast spares clients the wait that follows Kill, Pause and Isolate; see proxy.Stalls. It is not part of
 	// the rule's text.
 	Fast bool
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -12,16 +13,17 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/internal/settings"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// This file finds the partitions whose writes would wait on Kafka after the rule kill, pause or isolate, and for how long.
-// broker_wait_request.go holds those writes back. Decision 0613 gives the reasons.
+// This file follows the session of a broker after the rule kill, pause or isolate. broker_wait_request.go holds writes back during
+// that time, and broker_wait_dead.go keeps clients at a killed broker. Decision 0613 gives the reasons.
 
-// Stalls makes writes wait for a broker after the rules kill, pause and isolate, as they do on Kafka. With the zero value,
+// Stalls makes clients wait for a broker after the rules kill, pause and isolate, as they do on Kafka. With the zero value,
 // they do not.
 type Stalls struct {
 	Brokers        Targets
-	SessionTimeout time.Duration // the longest that writes wait for a broker
+	SessionTimeout time.Duration // the longest that clients wait for a broker
 	CommitTimeout  time.Duration // after which a commit of offsets that waits gets an error
 }
 
@@ -53,99 +55,95 @@ const (
 	returnCheck = 20 * time.Millisecond
 )
 
-// A role is what a broker does for a partition. A higher role includes the lower ones.
-type role int8
-
-const (
-	noReplica role = iota
-	follower
-	leader
-)
-
-// A victim is a broker as it was before its fault.
+// A victim is a broker as it was before its fault. Its fields do not change once a brokerWait has it.
 type victim struct {
-	node  int32
-	roles map[string][]role // by topic and partition
-	other role              // for the partitions that are not in roles
-	due   time.Time         // when Kafka would end its session; zero until its first fault begins
+	broker kmsg.MetadataResponseBroker
+	topics map[string][]partitionInfo // of the whole cluster; each list is in the order of the partitions' numbers
+	due    time.Time                  // when Kafka would end its session; zero until its first fault begins
 }
 
-func (v *victim) roleFor(topic string, partition int32) role {
-	if roles := v.roles[topic]; partition >= 0 && int(partition) < len(roles) {
-		return roles[partition]
+// A partitionInfo is a partition as Metadata describes it.
+type partitionInfo = kmsg.MetadataResponseTopicPartition
+
+// partition returns a partition as it was before the fault. Kafka does not know yet that the broker has failed, and would give
+// it replicas of new partitions. So those count as if it followed them.
+func (v *victim) partition(topic string, index int32) partitionInfo {
+	if all := v.topics[topic]; index >= 0 && int(index) < len(all) {
+		return all[index]
 	}
-	return v.other
+	return partitionInfo{Leader: -1, Replicas: []int32{v.broker.NodeID}}
 }
 
-// A brokerWait is a time in which writes wait for a broker.
+// partitionFor returns the partition of an internal topic that has a group or a transactional id.
+func (v *victim) partitionFor(topic, key string) partitionInfo {
+	return v.partition(topic, shard.PartitionFor(key, int32(max(len(v.topics[topic]), 1))))
+}
+
+// A brokerWait is the time from the fault of a broker to the end of its session, or of its rule's test.
 type brokerWait struct {
-	hit    *fault.Hit
-	victim *victim
-	role   role            // it affects the partitions for which the victim has this role
-	ctx    context.Context // ends with it
-	end    context.CancelFunc
+	hit *fault.Hit
+	*victim
+	ctx context.Context // ends when writes no longer wait: with the session, or when the broker is back
+	end context.CancelFunc
 
 	queue []*turn // the requests that it holds, in the order of their arrival; guarded by brokerWaits.mu
 }
 
-// brokerWaits holds the broker waits of a proxy.
-type brokerWaits struct {
-	mu      sync.Mutex // guards the fields below
-	all     []*brokerWait
-	victims map[int32]*victim // the newest of each broker
+// isOver reports whether the session or the test has ended.
+func (s *brokerWait) isOver() bool {
+	select {
+	case <-s.hit.TestEnded():
+		return true
+	default:
+		return !time.Now().Before(s.due)
+	}
 }
 
-// active returns the broker waits that have not ended, oldest first.
+// brokerWaits holds the broker waits of a proxy.
+type brokerWaits struct {
+	mu  sync.Mutex    // guards all
+	all []*brokerWait // oldest first
+}
+
+// active returns the broker waits that are not over, oldest first.
 func (s *brokerWaits) active() []*brokerWait {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all = slices.DeleteFunc(s.all, func(one *brokerWait) bool { return one.ctx.Err() != nil })
+	s.all = slices.DeleteFunc(s.all, (*brokerWait).isOver)
 	return slices.Clone(s.all)
 }
 
-// causesBrokerWait reports whether writes wait after the fault of rule.
+// causesBrokerWait reports whether clients wait after the fault of rule.
 func (p *Proxy) causesBrokerWait(rule fault.Rule) bool {
 	isOutage := rule.Act == fault.Kill || rule.Act == fault.Pause || rule.Act == fault.Isolate
 	return isOutage && !rule.Fast && p.config.Stalls.SessionTimeout > 0
 }
 
-// survey returns the partitions of the broker node, which is about to fail.
-//
-// Kafka does not know yet that the broker has failed, so it would give it replicas of new topics. If the broker does not
-// list its partitions, it counts as the leader of all.
+// survey describes the broker node, which is about to fail. It returns nil if that has failed already.
 func (p *Proxy) survey(ctx context.Context, node int32) *victim {
 	if p.config.Stalls.Brokers.State(node) != "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()
+	v := &victim{broker: kmsg.MetadataResponseBroker{NodeID: node}, topics: map[string][]partitionInfo{}}
 	metadata, err := send[*kmsg.MetadataResponse](ctx, p, p.upstreamOf(node), &kmsg.MetadataRequest{Version: 9})
 	if err != nil {
-		p.logger.Warn("a broker has not listed its partitions before its fault, so all writes wait for it", "node", node, "error", err)
-		return &victim{node: node, other: leader}
+		p.logger.Warn("a broker has not listed its partitions before its fault, so it counts as a follower of all", "node", node, "error", err)
+		return v
 	}
-	v := &victim{node: node, roles: map[string][]role{}, other: follower}
-	if len(metadata.Brokers) == 1 {
-		v.other = leader
+	if at := indexOfBroker(metadata, node); at >= 0 {
+		v.broker = metadata.Brokers[at]
 	}
 	for _, t := range metadata.Topics {
-		v.roles[protocol.ValueOr(t.Topic, "")] = rolesOf(node, t.Partitions)
+		slices.SortFunc(t.Partitions, func(a, b partitionInfo) int { return cmp.Compare(a.Partition, b.Partition) })
+		v.topics[protocol.ValueOr(t.Topic, "")] = t.Partitions
 	}
 	return v
 }
 
-func rolesOf(node int32, partitions []kmsg.MetadataResponseTopicPartition) []role {
-	roles := make([]role, len(partitions))
-	for _, one := range partitions {
-		switch {
-		case one.Partition < 0 || int(one.Partition) >= len(roles):
-		case one.Leader == node:
-			roles[one.Partition] = leader
-		case slices.Contains(one.Replicas, node):
-			roles[one.Partition] = follower
-		}
-	}
-	return roles
+func indexOfBroker(metadata *kmsg.MetadataResponse, node int32) int {
+	return slices.IndexFunc(metadata.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == node })
 }
 
 // upstreamOf returns the address of the broker node, or "" if the proxy does not know it.
@@ -158,61 +156,65 @@ func (p *Proxy) upstreamOf(node int32) string {
 	return ""
 }
 
-// breakWithWait carries out the fault of hit as Inside.Do does, and lets writes wait for its broker. v is the result of
+// breakWithWait carries out the fault of hit as Inside.Do does, and lets clients wait for its broker. v is the result of
 // an earlier survey of that broker, or nil.
 func (p *Proxy) breakWithWait(ctx context.Context, hit *fault.Hit, v *victim) (outcome string, end End, err error) {
 	event := hit.Event
-	if event.Node, err = p.config.Stalls.Brokers.Target(ctx, event); err != nil {
+	event.Node, err = p.config.Stalls.Brokers.Target(ctx, event)
+	if err != nil {
 		return "", nil, err
 	}
 	if v == nil {
 		v = p.survey(ctx, event.Node)
 	}
-	begun := p.beginBrokerWaits(hit, event.Node, v) // first, so that no write passes while the broker fails
+	s := p.beginBrokerWait(hit, event.Node, v) // first, so that no write passes while the broker fails
 	outcome, end, err = p.config.Inside.Do(ctx, hit.Rule, event)
-	for _, s := range begun {
-		if err != nil {
-			s.end()
-		} else {
-			p.wg.Go(func() { p.watchBrokerWait(s) })
-		}
+	switch {
+	case s == nil:
+	case err != nil:
+		p.brokerWaits.cancel(s)
+	default:
+		p.reportDead(s)
+		p.wg.Go(func() { p.watchBrokerWait(s) })
 	}
 	return outcome, end, err
 }
 
-// beginBrokerWaits starts the broker waits for a fault of the broker node. v is nil if that broker has failed before: its session is
-// then running out since the earlier fault.
-func (p *Proxy) beginBrokerWaits(hit *fault.Hit, node int32, v *victim) (begun []*brokerWait) {
-	p.brokerWaits.mu.Lock()
-	defer p.brokerWaits.mu.Unlock()
+// beginBrokerWait starts the broker wait for a fault of the broker node. v is nil if that broker has failed before. Its session is
+// then running out since the earlier fault, and the result is nil if that is over.
+func (p *Proxy) beginBrokerWait(hit *fault.Hit, node int32, v *victim) *brokerWait {
 	if v != nil {
 		v.due = time.Now().Add(p.config.Stalls.SessionTimeout)
-		p.brokerWaits.victims[node] = v
-	} else if v = p.brokerWaits.victims[node]; v == nil {
+	}
+	for _, earlier := range slices.Backward(p.brokerWaits.active()) {
+		if v == nil && earlier.broker.NodeID == node {
+			v = earlier.victim
+		}
+	}
+	if v == nil {
 		return nil
 	}
-	roles := []role{follower}
-	if hit.Act == fault.Kill {
-		roles = []role{leader, follower} // the longer one first, so that its queue has the order of arrival
-	}
-	for _, r := range roles {
-		s := &brokerWait{hit: hit, victim: v, role: r}
-		s.ctx, s.end = context.WithDeadline(p.ctx, v.due)
-		begun = append(begun, s)
-	}
-	p.brokerWaits.all = append(p.brokerWaits.all, begun...)
-	return begun
+	s := &brokerWait{hit: hit, victim: v}
+	s.ctx, s.end = context.WithDeadline(p.ctx, v.due)
+	p.brokerWaits.mu.Lock()
+	defer p.brokerWaits.mu.Unlock()
+	p.brokerWaits.all = append(p.brokerWaits.all, s)
+	return s
 }
 
-// watchBrokerWait ends s with its rule's test, or when its broker is back. A broker that was killed follows again as soon as
-// it runs, but Kafka lets it register, and gives its partitions a leader, only when its old session has ended.
+// cancel undoes beginBrokerWait.
+func (s *brokerWaits) cancel(one *brokerWait) {
+	one.end()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all = slices.DeleteFunc(s.all, func(other *brokerWait) bool { return other == one })
+}
+
+// watchBrokerWait lets the writes that s holds go on when its broker is back, or its rule's test has ended.
 func (p *Proxy) watchBrokerWait(s *brokerWait) {
 	defer s.end()
-	var checks <-chan time.Time
-	if s.role == follower {
-		checks = time.Tick(returnCheck)
-	}
-	for s.role == leader || p.config.Stalls.Brokers.State(s.victim.node) != "" {
+	checks := time.Tick(returnCheck)
+	for p.config.Stalls.Brokers.State(s.broker.NodeID) != "" {
 		select {
 		case <-checks:
 		case <-s.hit.TestEnded():

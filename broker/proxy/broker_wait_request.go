@@ -17,19 +17,19 @@ import (
 	"github.com/oncelog/oncelog/internal/leaders"
 	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/replication/shard"
 )
 
 // This file holds a request back during a broker wait; see broker_wait.go.
 
-// replicatedAPIs lists the requests that a broker wait can affect.
+// replicatedAPIs lists the requests that a broker wait can hold.
 var replicatedAPIs = []kmsg.Key{
 	kmsg.Produce, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn,
 }
 
 // mayWaitForBroker reports whether a broker wait may affect the request r now.
 func (p *Proxy) mayWaitForBroker(r protocol.Request) bool {
-	return slices.Contains(replicatedAPIs, kmsg.Key(r.Key)) && len(p.brokerWaits.active()) > 0
+	key := kmsg.Key(r.Key)
+	return (slices.Contains(replicatedAPIs, key) || key == kmsg.FindCoordinator) && len(p.brokerWaits.active()) > 0
 }
 
 // A replicatedWrite is a request to which Kafka responds only when all in-sync replicas have stored it. Its methods do
@@ -71,22 +71,22 @@ func (p *Proxy) replicatedWriteOf(e *fault.Event, request kmsg.Request) *replica
 }
 
 // covers reports whether writes to a partition wait during s.
-func (s *brokerWait) covers(topic string, partition int32) bool {
-	return s.victim.roleFor(topic, partition) >= s.role
+func (s *brokerWait) covers(p partitionInfo) bool {
+	return slices.Contains(p.Replicas, s.broker.NodeID)
 }
 
 // holds reports whether w waits during s.
 func (s *brokerWait) holds(w *replicatedWrite) bool {
 	if w.topic == "" {
-		return slices.ContainsFunc(w.parts, func(part fault.Part) bool { return s.covers(part.Topic, part.Partition) })
+		return slices.ContainsFunc(w.parts, func(part fault.Part) bool { return s.covers(s.partition(part.Topic, part.Partition)) })
 	}
-	return s.covers(w.topic, shard.PartitionFor(w.key, int32(max(len(s.victim.roles[w.topic]), 1))))
+	return s.covers(s.partitionFor(w.topic, w.key))
 }
 
 // brokerWaitFor returns the oldest broker wait that holds w, or nil.
 func (s *session) brokerWaitFor(w *replicatedWrite) *brokerWait {
 	for _, one := range s.p.brokerWaits.active() {
-		if one.holds(w) {
+		if one.ctx.Err() == nil && one.holds(w) {
 			return one
 		}
 	}
@@ -100,7 +100,7 @@ func (s *session) isCutOff() bool {
 }
 
 // holdForBroker blocks while a broker wait holds the request of e, or until the request's timeout. It returns an error if ctx
-// ends first, or if the request must not reach the broker.
+// ends first.
 func (s *session) holdForBroker(ctx context.Context, e *exchange) error {
 	w := e.replicated
 	if w == nil || e.silent {
@@ -110,21 +110,16 @@ func (s *session) holdForBroker(ctx context.Context, e *exchange) error {
 	if first == nil {
 		return nil
 	}
-	if w.executed = s.p.trackStalled(e, first); s.isCutOff() {
+	w.executed = s.p.trackStalled(e, first)
+	if s.isCutOff() {
 		return nil
 	}
 	w.answered = make(chan bool, 1)
-	lacksLeader := slices.ContainsFunc(s.p.brokerWaits.active(), func(one *brokerWait) bool { return one.role == leader && one.holds(w) })
-	if w.isSent = w.topic != "" && !lacksLeader; w.isSent { // Kafka's coordinator checks a request on its arrival
+	w.isSent = w.topic != "" // Kafka's coordinator checks a request on its arrival
+	if w.isSent {
 		return nil
 	}
-	if err := s.waitOut(ctx, e); err != nil {
-		return err
-	}
-	if lacksLeader && (w.timedOut || s.client.hasEnded()) { // on Kafka, no broker has received it
-		return errFault
-	}
-	return nil
+	return s.waitOut(ctx, e)
 }
 
 // holdResponseForBroker blocks while a broker wait holds the response of e, or until the request's timeout.
@@ -165,7 +160,7 @@ func (p *Proxy) trackStalled(e *exchange, s *brokerWait) (executed func()) {
 	w, end, written := e.replicated, p.stallRequest(e.event, s.hit), func() {}
 	if e.request.Key == keyProduce {
 		write := writeOf(e.event)
-		write.Rule, write.Due = traffic.Rule{ID: s.hit.RuleID, Act: string(s.hit.Act)}, s.victim.due
+		write.Rule, write.Due = traffic.Rule{ID: s.hit.RuleID, Act: string(s.hit.Act)}, s.due
 		written = traffic.Of(p.faults).HoldWrite(write)
 	}
 	return sync.OnceFunc(func() {
@@ -221,9 +216,10 @@ func (p *Proxy) withTimeout(e *exchange, frame []byte) ([]byte, error) {
 		return nil, err
 	}
 	if produce, ok := response.(*kmsg.ProduceResponse); ok {
+		wait := e.replicated.turn.wait
 		for _, t := range produce.Topics {
 			for i, one := range t.Partitions {
-				if one.ErrorCode == 0 && e.replicated.turn.wait.covers(cmp.Or(t.Topic, p.topicName(t.TopicID)), one.Partition) {
+				if one.ErrorCode == 0 && wait.covers(wait.partition(cmp.Or(t.Topic, p.topicName(t.TopicID)), one.Partition)) {
 					t.Partitions[i].ErrorCode = kerr.RequestTimedOut.Code
 				}
 			}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,11 +17,18 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// staysUp lets writes wait for broker 1 after a rule, although that broker keeps running.
-type staysUp struct{}
+// staysUp lets writes wait for broker 1 after a rule, although that broker keeps running. It reports the broker as down from its
+// survey on, until the test ends.
+type staysUp struct{ surveyed *atomic.Bool }
 
 func (staysUp) Target(context.Context, fault.Event) (int32, error) { return 1, nil }
-func (staysUp) State(int32) string                                 { return "" }
+
+func (s staysUp) State(int32) string {
+	if s.surveyed.Swap(true) {
+		return "down"
+	}
+	return ""
+}
 
 const testSession = 3 * time.Second
 
@@ -27,7 +36,7 @@ const testSession = 3 * time.Second
 func inWaitingShop(t *testing.T, name string, test func(*shop, *rawConn, *kmsg.ProduceRequest)) {
 	inShop(t, name, func(s *shop, conn *rawConn) {
 		s.proxy.config.Inside = harmless{}
-		s.proxy.config.Stalls = Stalls{Brokers: staysUp{}, SessionTimeout: testSession, CommitTimeout: time.Second}
+		s.proxy.config.Stalls = Stalls{Brokers: staysUp{new(atomic.Bool)}, SessionTimeout: testSession, CommitTimeout: time.Second}
 		conn.must(kmsg.NewPtrMetadataRequest())
 		write := s.producing(record.NoProducer(), orders)
 		write.TimeoutMillis = 30_000
@@ -40,7 +49,7 @@ func (s *shop) wantStalled(when string, want int) {
 	s.Helper()
 	stalled := 0
 	for _, one := range traffic.Of(s.faults).Stalls() {
-		if one.Ended.IsZero() && one.Rule.Act == "kill" && one.Topics[0] == orders.topic {
+		if one.Ended.IsZero() && one.Rule.Act == "kill" && slices.Contains(one.Topics, orders.topic) {
 			stalled++
 		}
 	}

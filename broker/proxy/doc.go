@@ -8,7 +8,7 @@
 // While there are rules, the proxy tracks whether clients get the responses to their commits, and reports that to the waits
 // of package await.
 //
-// With Config.Stalls, writes wait after the rules kill, pause and isolate, as they do on Kafka.
+// With Config.Stalls, clients wait after the rules kill, pause and isolate, as they do on Kafka.
 //
 // Memory is bounded: the proxy buffers only a few KiB of a frame that it need not inspect, and all other frames count
 // against a budget for requests or one for responses.

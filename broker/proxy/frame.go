@@ -3,15 +3,12 @@ package proxy
 import (
 	"bufio"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"sync/atomic"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/hangup"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -76,14 +73,12 @@ func (s *side) endFrame() error {
 	return s.SetReadDeadline(time.Time{})
 }
 
-// hasEnded reports whether the peer has closed the connection, even behind frames that are not read yet. It must be called
-// between two frames.
-func (s *side) hasEnded() bool {
-	if hangup.Seen(s.Conn) || s.SetReadDeadline(time.Now().Add(time.Millisecond)) != nil {
-		return true
+// reset closes c, with a TCP reset if it can send one. Clients take a silent close for a broker that requires TLS.
+func reset(c net.Conn) {
+	if socket, ok := c.(interface{ SetLinger(seconds int) error }); ok {
+		_ = socket.SetLinger(0) // otherwise the client gets a plain close
 	}
-	_, err := s.in.Peek(s.in.Size()) // for other systems and networks, on which more bytes than these hide the end
-	return s.endFrame() != nil || err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+	_ = c.Close() // it fails only if c is closed already
 }
 
 // noEOF converts io.EOF to io.ErrUnexpectedEOF, for a stream that ends within a frame.

@@ -40,7 +40,7 @@ type Config struct {
 	Advertise string
 	Faults    *fault.Set // nil for none
 	Inside    Inside     // if nil, rules that need a broker's internals are rejected
-	Stalls    Stalls     // how writes wait after the rules kill, pause and isolate
+	Stalls    Stalls     // how clients wait after the rules kill, pause and isolate
 	Registry  bool       // a BeforeRegistry applies the rules that are for a schema registry
 	MaxFrame  int32      // bytes of one request or response; 0 for 128 MiB
 	MaxHeld   int64      // bytes of all requests in memory, and of all responses; a larger frame passes alone; 0 for 512 MiB
@@ -141,7 +141,6 @@ func Open(config Config) (*Proxy, error) {
 		requests: newFrameBudget(config.MaxHeld), responses: newFrameBudget(config.MaxHeld),
 		conns: map[net.Conn]struct{}{}, nodes: map[int32]*node{}, topics: map[[16]byte]string{}, slow: map[*reorderWait]struct{}{},
 	}
-	p.brokerWaits.victims = map[int32]*victim{}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if err := p.listen(); err != nil {
 		return nil, errors.Join(fmt.Errorf("listen for clients: %w", err), p.Close())
@@ -250,13 +249,12 @@ func (p *Proxy) serve(c net.Conn, id int32) {
 			level = slog.LevelInfo
 		}
 		p.logger.Log(p.ctx, level, "cannot reach a broker", "peer", c.RemoteAddr().String(), "error", err)
-		if socket, ok := c.(*net.TCPConn); ok {
-			_ = socket.SetLinger(0) // send a reset: clients take a silent close for a broker that requires TLS
-		}
+		reset(c)
 		return
 	}
 	s := newSession(p, client, up, id)
 	s.dial = dial
+	s.socket = c
 	p.runSession(s)
 	p.reportTLSMistake(s)
 }

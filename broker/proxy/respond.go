@@ -93,6 +93,12 @@ func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
 	if size > uncounted {
 		defer s.closeIfStalled()()
 	}
+	if isRewritten { // before the errors of rules, which must not be lost
+		frame, err = s.p.nameDeadBrokers(e, frame)
+		if err != nil {
+			return err
+		}
+	}
 	if e.lookup != nil {
 		if frame, err = s.failTopics(e, frame); err != nil || frame == nil {
 			return err

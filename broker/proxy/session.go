@@ -36,6 +36,7 @@ type session struct {
 	id               int64
 	node             int32
 	client, upstream *side
+	socket           net.Conn // of the client, below TLS
 	dial             dialFunc // opens further connections for the client's requests
 	queue            chan *exchange
 	arrived          chan error    // bytes from the broker are available, or its connection has failed
@@ -53,7 +54,7 @@ type session struct {
 func newSession(p *Proxy, client, upstream net.Conn, node int32) *session {
 	return &session{
 		p: p, id: p.lastConn.Add(1), node: node, client: newSide(client), upstream: newSide(upstream), dial: p.config.Dial,
-		queue: make(chan *exchange, maxInFlight), arrived: make(chan error), next: make(chan struct{}),
+		socket: client, queue: make(chan *exchange, maxInFlight), arrived: make(chan error), next: make(chan struct{}),
 	}
 }
 
@@ -94,9 +95,13 @@ func (s *session) forwardRequests(ctx context.Context) error {
 		if s.endedBy.Load() != nil {
 			return s.discardRequests(ctx)
 		}
+		isFirst := !s.began
 		s.began = true
 		request, body, err := protocol.ParseRequest(head)
 		switch {
+		case isFirst && s.isRefused(request): // the older connections have ended with the kill
+			reset(s.socket)
+			return errFault
 		case err != nil && request.Key == keyApiVersions && request.Version > 0:
 			if err := s.rejectVersion(ctx, request, size); err != nil {
 				return err

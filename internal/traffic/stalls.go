@@ -25,8 +25,16 @@ type Stalled struct {
 	Topics []string
 	Groups []string
 	Rule   Rule
+	Dead   *DeadBroker // if not nil, the stall is that of all requests for a killed broker, and only Rule describes it further
 
 	Ended time.Time // zero while the stall lasts
+}
+
+// A DeadBroker is a killed broker that applications cannot reach until its session ends.
+type DeadBroker struct {
+	Node int32
+	Led  []Partition // those that it has led
+	Due  time.Time   // the end of its session
 }
 
 // Stall records that a request is stalled, until the caller calls end.

@@ -186,6 +186,7 @@ type stream struct {
 	data   []byte
 	late   []arrival // the delayed parts at the end of data, in order
 	ended  bool      // the writer closed; remaining data can still be read
+	reset  bool      // with ended: the reader gets ECONNRESET instead of EOF
 	broken bool      // the reader closed: writing fails
 }
 
@@ -289,6 +290,8 @@ func (c *memConn) Read(b []byte) (int, error) {
 			s.data = s.data[n:]
 			s.moved.Broadcast()
 			return n, nil
+		case s.ended && s.reset:
+			return 0, &net.OpError{Op: "read", Net: "tcp", Addr: c.remote, Err: os.NewSyscallError("read", syscall.ECONNRESET)}
 		case s.ended && len(s.data) == 0:
 			return 0, io.EOF
 		case len(b) == 0:
@@ -337,6 +340,14 @@ func (c *memConn) Close() error {
 	c.in.mu.Unlock()
 	c.in.network.forget(c.in)
 	return c.CloseWrite()
+}
+
+// SetLinger is like that of net.TCPConn: with 0, Close resets the connection.
+func (c *memConn) SetLinger(seconds int) error {
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	c.out.reset = seconds == 0
+	return nil
 }
 
 // CloseWrite closes the sending direction. The connection can still be read.

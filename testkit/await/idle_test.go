@@ -552,12 +552,18 @@ func TestARecordIsDeliveredAgain(t *testing.T) {
 	}
 }
 
+// outlastsASession lets a worker repeat its requests for as long as a killed coordinator is named, as with franz-go's default backoff.
+// Otherwise it would join again during its commit. franz-go then waits for a mutex, which stops the virtual time.
+func outlastsASession(w *worker) {
+	w.options = append(slices.Clip(w.options), kgo.RequestRetries(1000))
+}
+
 func TestIdleWhileABrokerFails(t *testing.T) {
 	t.Parallel()
 	for _, rule := range []string{"kill node=2", "kill node=3 for=3s", "kill api=OffsetCommit at=response for=3s", "pause node=2 for=20s"} {
 		inPlantOf(t, 3, "", func(p *plant) {
-			p.start(firstStage)
-			p.start(secondStage.with(func(w *worker) { w.work = 3 * sec }))
+			p.start(firstStage.with(outlastsASession))
+			p.start(secondStage.with(func(w *worker) { w.work = 3 * sec }).with(outlastsASession))
 			p.idle()
 			p.server.Fault(p, rule)
 			p.send("tea")

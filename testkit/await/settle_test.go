@@ -52,7 +52,7 @@ func TestAReadWithARuleWaitsForAConsumerWithAssign(t *testing.T) {
 func TestAReadWaitsForAWriteThatAKilledBrokerHoldsUp(t *testing.T) {
 	t.Parallel()
 	inPlantOf(t, 3, "default.replication.factor=3", func(p *plant) {
-		p.start(worker{})
+		p.start(worker{}.with(outlastsASession))
 		p.send("rice")
 		p.idle()
 		p.server.Fault(p, "kill node=3")

@@ -4,10 +4,13 @@ package decision
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/pagelookup"
+	"github.com/oncelog/oncelog/internal/strictmode"
 	"github.com/oncelog/oncelog/internal/traffic"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -70,6 +73,18 @@ func IsLookup(key int16) bool {
 func Spares(named, client string) bool {
 	const console = "oncelog-console" // console.ClientID
 	return (client == traffic.WaitClientID || client == console) && named != client
+}
+
+// ownClients lists the client ids of oncelog's commands, waits and console, apart from those of sends.
+var ownClients = []string{
+	"oncelog", traffic.WaitClientID, pagelookup.ClientID, strictmode.RuleClientID,
+	"oncelog-console", "oncelog-page", "page producer", "page reader",
+}
+
+// IsApplication reports whether a client id is not one of oncelog's commands, waits, sends and console.
+func IsApplication(client string) bool {
+	const send = "oncelog-send-" // fixture.SendClientPrefix
+	return !slices.Contains(ownClients, client) && !strings.HasPrefix(client, send)
 }
 
 var (

@@ -131,7 +131,7 @@ var brokerKeys = newKeyTable(slices.Concat(throttleKeys(), securityKeys, shareKe
 		doc: "The rack or zone of this broker, which clients can see. " +
 			"The replicas of a new partition are spread over the racks."},
 	{name: "broker.session.timeout.ms", typ: typeInt, def: "9000", bind: func(s *Broker) any { return &s.SessionTimeout },
-		doc: "How long writes with acks=all, commits and transactions wait for a broker after the fault rule kill, pause or isolate. " +
+		doc: "How long clients wait for a broker after the fault rule kill, pause or isolate. " +
 			"With 0, they wait only for the failover, which does not depend on this setting."},
 	{name: "cluster.id", typ: typeString, null: true, bind: func(s *Broker) any { return &s.ClusterID },
 		doc: "The id of a new cluster. If it is empty, the broker chooses one at random."},

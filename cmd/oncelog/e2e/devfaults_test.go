@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -271,6 +272,40 @@ func TestWaitsSeeTheFaultsOfDev(t *testing.T) {
 	f.produce("c")
 	if _, out, notes := execute(t, "", "wait", "records", "orders", "--all", "-b", f.p.Bootstrap); strings.Count(out, "\n") != 2 {
 		t.Errorf("%s%s, want the records b and c", out, notes)
+	}
+}
+
+// The broker has restarted, but its old session lasts until the reset.
+func TestAKilledBrokerServesCommandsButNoApplication(t *testing.T) {
+	t.Parallel()
+	for _, brokers := range []string{"1", "3"} {
+		f := newFaulty(t, "--brokers", brokers, "--set", "broker.session.timeout.ms=3600000")
+		first, _, _ := strings.Cut(f.p.Bootstrap, ",")
+		ping := func(clientID string) error {
+			client, err := kgo.NewClient(kgo.SeedBrokers(first), kgo.ClientID(clientID))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			return client.Ping(t.Context())
+		}
+		var rule proxy.NewRule
+		f.fault(&rule, "add", "kill", "node=1")
+		response, err := http.Post("http://"+f.control+"/api/faults/"+rule.ID+"/end?early=true", "application/json", strings.NewReader("{}"))
+		if err != nil || response.StatusCode != http.StatusOK {
+			t.Fatalf("end the rule: %v, %v", response, err)
+		}
+		f.produce("a")
+		if err := errors.Join(response.Body.Close(), ping("oncelog")); err != nil {
+			t.Errorf("%s brokers: a command gets %v", brokers, err)
+		}
+		if err := ping("billing"); !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("%s brokers: an application gets %v, want a reset of its connection", brokers, err)
+		}
+		wantExit(t, cli.ExitOK, "", "reset", "-b", f.control)
+		if err := ping("billing"); err != nil {
+			t.Errorf("%s brokers: after the reset, an application gets %v", brokers, err)
+		}
 	}
 }
 

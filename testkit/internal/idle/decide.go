@@ -107,10 +107,10 @@ func (g Gap) cause() string {
 
 func stalled(f *Facts) *Obstacle {
 	i := slices.IndexFunc(f.Stalls, func(s traffic.Stalled) bool {
-		return s.Ended.IsZero() && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics)
+		return s.Dead == nil && s.Ended.IsZero() && f.hasFault(s.Rule.ID, s.API, s.Groups, s.Topics)
 	})
 	if i < 0 {
-		return nil
+		return killed(f)
 	}
 	s := f.Stalls[i]
 	return &Obstacle{

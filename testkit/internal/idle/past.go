@@ -75,6 +75,8 @@ type Past struct {
 	LastHit Activity
 	First   Activity // the first since the mark that was passed to PastOf, unless the test began later
 
+	LastWrites map[progress.Place]Activity // the newest write of a client other than send
+
 	Groups  map[string]*GroupPast
 	Former  map[string]time.Time     // the groups that may have had live members at a reset, and have had none since, with its time
 	Written map[progress.Place]int64 // the newest offset that a client other than send has written
@@ -260,6 +262,7 @@ func (p *Past) addOfTest(e *event.Event) {
 		}
 		if !isSend(e) {
 			p.Written[progress.Place{Topic: e.Topic, Partition: e.Partition}] = e.LastOffset
+			p.addWrite(e)
 		}
 	case event.Group:
 		p.group(e.Group).Changed = e.At
