@@ -93,9 +93,9 @@ func (s state) attempt(ctx context.Context, w await.Watched) error {
 	default:
 		return holdBack(ctx, s.start.left(), s.start.missing)
 	}
-	ctx, release := context.WithTimeout(ctx, timeout)
+	bounded, release := context.WithTimeout(ctx, timeout)
 	defer release()
-	return w.Wait(ctx)
+	return w.Wait(bounded)
 }
 
 // holdBack returns the error of a timeout after the given time, or when ctx ends.
