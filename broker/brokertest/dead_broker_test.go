@@ -202,7 +202,7 @@ func TestTheWaitUntilIdleEndsWhenNoWriteCanFollowAKill(t *testing.T) {
 		"it has led only the input": {"orders", func(waitScene, func() string) {}, sessionTimeout + retry},
 		"nothing is written":        {"audit", func(waitScene, func() string) {}, sessionTimeout + writeRetry},
 		"the producer is back":      {"audit", func(s waitScene, _ func() string) { s.writer(led) }, retry},
-		"another partition":         {"audit", func(s waitScene, _ func() string) { s.writer(followed) }, sessionTimeout + writeRetry - time.Second},
+		"another partition":         {"audit", func(s waitScene, _ func() string) { s.writer(followed) }, 18 * time.Second},
 		"in the next test":          {"audit", func(_ waitScene, endTest func() string) { endTest() }, retry},
 	} {
 		inWaitScene(t, name, map[string]string{"oncelog.idle.ignore": "billing"}, func(s waitScene) {
