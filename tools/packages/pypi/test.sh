@@ -47,8 +47,10 @@ fi
 "${wheel[@]}"
 "$works"
 pip install pytest-xdist confluent-kafka
-"$here/readme.sh" & # it waits most of the time
+"$here/readme.sh" & # these two wait most of the time
 readme=$!
+"$here/services.sh" &
+services=$!
 cp "$here"/tests/*.py "$examples/test_again.py" .
 mutual_tls .
 { grep '^import' test_billing.py; snippet python Python faults.md; } >test_lost_response.py
@@ -69,16 +71,6 @@ grep -q 'Late metadata: rdkafka was told that the new topic orders is unknown' "
 snippet python 'Repair it' strict.md >>race.py
 ONCELOG_STRICT=1 pytest -q -W error race.py
 
-snippet python 'The tests' service-tests.md | diff - "$examples/test_service.py"
-cp "$examples/service.py" .
-variant test_service.py 's/^QUIET_MS = .*/QUIET_MS = 100/'
-pytest -q -W error -n 6 test_service.py
-variant service.py 's/receipt-\{order\[.id.\]\}/receipt-{time.time()}/'
-fails "assert \[b'1', b'2', b'2'\]" pytest test_service.py -k OffsetCommit
-variant service.py 's/"enable.auto.commit": False/"auto.commit.interval.ms": 500/'
-variant test_service.py 's/^QUIET_MS = .*/QUIET_MS = 100/; s/timeout=7/timeout=2/'
-fails "assert \[b'1', b'3'\]" pytest test_service.py -k 'crash and late'
-
 differs="assert \[b'paid order"
 variant billing.py 's/^    producer.send.*/&\n&/' # duplicates
 fails "$differs" pytest test_billing.py
@@ -92,3 +84,4 @@ cp "$examples/billing.py" .
 sed -i.old 's/topic=receipts/topic=reciepts/' test_lost_response.py
 fails 'never happened: no request matched' pytest test_lost_response.py
 wait "$readme"
+wait "$services"
