@@ -3,7 +3,7 @@
 # the flags. Needs python3, java and mvn; the clients are those of tools/interop, and go into its cache.
 # On three brokers, confluent-kafka's KIP-848 consumer can rejoin too late after a reset, and then gets a note.
 # run.sh faults [FLAG...]: checks the documented fault test against the log instead; see faults.py.
-# run.sh services [FLAG...]: runs the tests of docs/guides/service-tests.md against six services; see service_tests.py. Also needs go and npm.
+# run.sh services [FLAG...]: takes seven services through each_fault; see service_tests.py. Also needs go and npm.
 # run.sh idle [FLAG...]: checks the wait until idle with generated cases; see ../interop/idle. Also needs go and npm.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

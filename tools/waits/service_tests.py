@@ -1,15 +1,15 @@
-"""Runs the tests of docs/guides/service-tests.md against six services.
+"""Tests seven services as docs/guides/service-tests.md says.
 
 Each service is in billing/ or in ../interop/go/billing, and has a correct and a faulty
-form. The tests are a copy of examples/testing/test_service.py, in which only the
-command, the names, the quiet period and the rule for a transaction change.
+form. The tests are in billing/test_billing.py: each_fault, and a poison record.
 
-A correct form must pass all tests without a note. A faulty form must fail the tests
-that its fault concerns, with the expected message, and pass the others in the same way.
+A correct form must pass its tests without a note. A faulty form must fail the test that
+concerns its bug, at the expected fault and with the expected message.
 ONCELOG_STRICT=1 turns on the strict mode.
 """
 
 import argparse
+import json
 import os
 import re
 import shutil
@@ -19,42 +19,47 @@ import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from contextlib import nullcontext
+from dataclasses import dataclass
 from pathlib import Path
 from xml.etree import ElementTree
 
 from waits import HERE, JAVA
 
 ROOT = HERE.parent.parent
-TESTS = "test_service.py"
+TESTS = HERE / "billing/test_billing.py"
 PYTEST = [sys.executable, "-B", "-m", "pytest", "-p", "no:cacheprovider"]
 PYTEST += ["-p", "oncelog.pytest_plugin"]
 START_GAP = 1  # seconds between the starts of two tests
+JVMS = threading.Semaphore(3)  # JVMs that start together can time out
 
-TRANSACTION = "error api=TxnOffsetCommit topic=orders code=ILLEGAL_GENERATION"
-BILLED_TWICE = re.escape("assert [b'1', b'2', b'2'] == [b'1', b'2']")
-NOT_BILLED = re.escape("assert [b'1'] == [b'1', b'2']")
-LOST_IN_CRASH = re.escape("assert [b'1', b'3'] == [b'1', b'2', b'3']")
-TWICE_IN_CRASH = re.escape("assert [b'1', b'2', b'2', b'3'] == [b'1', b'2', b'3']")
-POISON_BILLED = re.escape("assert [b'1', b'2', b'bad'] == [b'1', b'2']")
-STOPPED = r"TimeoutError: .*\bbilling\b"
-
-# What each test's id contains.
-LOST, REJECTED, REDELIVERY = "lose-response", "INVALID_RECORD", "OffsetCommit"
-POISON = "test_poison_record"
-EARLY_CRASH, LATE_CRASH = "test_crash[early]", "test_crash[late]"
+RECEIPTS, ROWS, POISON = "test_receipts", "test_rows", "test_poison_record"
+LOST = r"AssertionError: lost \[\d+\], surplus \[\]"
+SURPLUS = r"AssertionError: lost \[\], surplus \[\d+\]"
 
 
 @dataclass
 class Service:
     name: str
     command: list[str]
-    failures: dict[str, str]
-    """The tests that the faulty form fails, each with a pattern for the message."""
-    constants: dict[str, object] = field(default_factory=dict)
-    """The constants of the tests that differ from the page."""
-    slots: threading.Semaphore = field(default_factory=lambda: threading.Semaphore(10))
-    """Limits its concurrent tests, because JVMs that start together can time out."""
+    failure: str
+    """A pattern for the message with which the faulty form fails the first test."""
+    tests: tuple[str, ...] = (RECEIPTS, POISON)
+    dead_letters: str = "dead-letters"
+    quiet_ms: int = 1500
+
+
+def at(fault: str, message: str) -> str:
+    """Return a pattern for a report of each_fault on a fault that has hit.
+
+    >>> report = "Round 2 has failed after this fault\\n lost\\nONCELOG_FAULT='a b'."
+    >>> cases = ("a b", "lost"), ("a", "lost"), ("a b", "twice")
+    >>> [bool(re.search(at(*case), report)) for case in cases]
+    [True, False, False]
+    >>> re.search(at("a b", "lost"), report.replace("after this", "before its"))
+    """
+    heading = r"Round \d+ has failed after this fault"
+    return rf"{heading}.*\n.*{message}(?s:.*)ONCELOG_FAULT='{re.escape(fault)}'"
 
 
 def services(args: argparse.Namespace) -> list[Service]:
@@ -62,40 +67,41 @@ def services(args: argparse.Namespace) -> list[Service]:
     cache, sources = Path(args.cache), HERE / "billing"
     go, python = str(cache / "bin/billing"), str(cache / "python/bin/python")
     node = ["env", f"NODE_PATH={cache}/js/node_modules", "node"]
-    streams = [*JAVA, "-cp", args.streams, "StreamsDefaults"]
-    spring = [*JAVA, "-cp", args.spring, "RetryTopics"]
     return [
-        Service("streams", streams, {REJECTED: STOPPED}),
+        Service(
+            "spring",
+            [*JAVA, "-cp", args.spring, "RetryTopics"],
+            SURPLUS,
+            tests=(POISON, RECEIPTS),
+            dead_letters="orders-dlt",
+        ),
+        Service(
+            "streams",
+            [*JAVA, "-cp", args.streams, "StreamsBilling"],
+            at("reject write receipts", "the service has ended with exit code 0"),
+        ),
         Service(
             "kafka-go",
             [go, "outbox"],
-            {
-                REJECTED: NOT_BILLED,
-                EARLY_CRASH: LOST_IN_CRASH,
-                LATE_CRASH: LOST_IN_CRASH,
-            },
-            {"QUIET_MS": 5000},
-        ),
-        Service(
-            "spring",
-            spring,
-            {POISON: POISON_BILLED},
-            {"INPUT, OUTPUT, DEAD": ("orders", "receipts", "orders-dlt")},
-            threading.Semaphore(2),
+            at("reject write receipts", LOST),
+            quiet_ms=5000,
         ),
         Service(
             "aiokafka",
             [python, str(sources / "auto_commit.py")],
-            {REDELIVERY: BILLED_TWICE, EARLY_CRASH: TWICE_IN_CRASH},
+            at("redeliver orders", SURPLUS),
         ),
         Service(
-            "kafkajs", [*node, str(sources / "retry-loop.js")], {LOST: BILLED_TWICE}
+            "kafkajs",
+            [*node, str(sources / "retry-loop.js")],
+            at("lose response to write receipts", SURPLUS),
         ),
+        Service("franz-go", [go, "transaction"], at("reject write receipts", LOST)),
         Service(
-            "franz-go",
-            [go, "transaction"],
-            {REJECTED: NOT_BILLED},
-            {"REDELIVERY": TRANSACTION},
+            "sink",
+            [python, str(sources / "sink.py")],
+            at("crash after commit orders", LOST),
+            tests=(ROWS,),
         ),
     ]
 
@@ -104,57 +110,39 @@ def services(args: argparse.Namespace) -> list[Service]:
 class Cell:
     """One test of one form of a service."""
 
+    service: Service
     form: str
-    directory: Path
     test: str
-    expected: str | None
-    """A pattern for the message of its failure, or None if it must pass."""
-    slots: threading.Semaphore
 
     def __str__(self) -> str:
-        return f"{self.form}: {self.test.removeprefix(f'{TESTS}::')}"
+        return f"{self.service.name} {self.form}: {self.test}"
+
+    def expected(self) -> str | None:
+        """Return a pattern for the message of its failure, or None if it must pass."""
+        return self.service.failure if self.form == "faulty" else None
+
+    def environment(self) -> dict[str, str]:
+        command = [*self.service.command, self.form]
+        described = json.dumps(vars(self.service) | {"command": command})
+        return os.environ | {"SERVICE": described}
 
 
-def with_constants(source: str, constants: dict[str, object]) -> str:
-    for name, value in constants.items():
-        lines = re.findall(rf"^{name} = .*\n", source, re.MULTILINE)
-        if len(lines) != 1:
-            sys.exit(f"{TESTS} must set {name} in exactly one line")
-        source = source.replace(lines[0], f"{name} = {value!r}\n")
-    return source
-
-
-def prepare(service: Service, form: str, scratch: Path) -> list[Cell]:
-    """Write the tests of one form into a new directory, and return them."""
-    directory = scratch / f"{service.name}-{form}"
-    directory.mkdir()
-    source = (ROOT / "examples/testing" / TESTS).read_text()
-    constants = {"COMMAND": [*service.command, form], **service.constants}
-    (directory / TESTS).write_text(with_constants(source, constants))
-    collect = [*PYTEST, "--collect-only", "-q"]
-    listed = subprocess.check_output(collect, cwd=directory, text=True).splitlines()
-    tests = [line for line in listed if line.startswith(TESTS)]
-    expected = {}
-    for part, pattern in service.failures.items() if form == "faulty" else ():
-        (test,) = (test for test in tests if part in test)
-        expected[test] = pattern
-    name = f"{service.name} {form}"
-    return [
-        Cell(name, directory, test, expected.get(test), service.slots) for test in tests
-    ]
+def cells_of(service: Service) -> list[Cell]:
+    correct = [Cell(service, "correct", test) for test in service.tests]
+    return [*correct, Cell(service, "faulty", service.tests[0])]
 
 
 def judge(report: str, output: str, expected: str | None) -> str | None:
     """Return what is wrong with a test's result, given its JUnit report and output.
 
-    >>> passed, failed = "<testcase/>", "<testcase><failure message='lost'/></testcase>"
+    >>> passed, failed = "<testcase/>", "<testcase><failure>lost</failure></testcase>"
     >>> judge(passed, "", None), judge(failed, "", "lost")
     (None, None)
     >>> judge(passed, "", "lost")
     'it passed'
     >>> judge(failed, "", None), judge(failed, "", "twice")
     ('it failed: lost', 'it failed: lost')
-    >>> judge("<testcase><error message='lost'/></testcase>", "", "lost")
+    >>> judge("<testcase><error>lost</error></testcase>", "", "lost")
     'it did not run, or its fixture failed: lost'
     >>> judge("<testsuite/>", "", None)
     'pytest ran 0 tests'
@@ -164,7 +152,7 @@ def judge(report: str, output: str, expected: str | None) -> str | None:
     cases = list(ElementTree.fromstring(report).iter("testcase"))
     if len(cases) != 1:
         return f"pytest ran {len(cases)} tests"
-    results = {child.tag: child.get("message", "") for child in cases[0]}
+    results = {child.tag: child.text or "" for child in cases[0]}  # the message is cut
     if broken := results.get("error", results.get("skipped")):
         return f"it did not run, or its fixture failed: {broken}"
     if "failure" in results:
@@ -177,22 +165,24 @@ def judge(report: str, output: str, expected: str | None) -> str | None:
     return None
 
 
-def play(number: int, cell: Cell, starting: threading.Lock) -> bool:
+def play(cell: Cell, scratch: Path, starting: threading.Lock) -> bool:
     """Run a test, and print and return whether it had the expected result."""
-    files = cell.directory / str(number)
+    files = scratch / f"{cell.service.name}-{cell.form}-{cell.test}"
     report, log = files.with_suffix(".xml"), files.with_suffix(".log")
-    command = [*PYTEST, f"--basetemp={files}", f"--junitxml={report}", "-rA", cell.test]
-    with cell.slots, log.open("w") as output:
+    command = [*PYTEST, f"--basetemp={files}", f"--junitxml={report}", "-rA"]
+    command += ["--tb=short", f"{TESTS}::{cell.test}"]
+    is_jvm = cell.service.command[0] == JAVA[0]
+    with JVMS if is_jvm else nullcontext(), log.open("w") as output:
         with starting:
             time.sleep(START_GAP)
         start = time.monotonic()
-        subprocess.run(command, cwd=cell.directory, stdout=output, stderr=output)
+        subprocess.run(command, env=cell.environment(), stdout=output, stderr=output)
     took = f"{time.monotonic() - start:3.0f} s"
-    problem = judge(report.read_text(), log.read_text(), cell.expected)
+    problem = judge(report.read_text(), log.read_text(), cell.expected())
     if problem:
         print(f"FAIL   {took} {cell}: {problem}\n  see {log}", flush=True)
     else:
-        print(f"{'fails ' if cell.expected else 'passes'} {took} {cell}", flush=True)
+        print(f"{'fails ' if cell.expected() else 'passes'} {took} {cell}", flush=True)
     return problem is None
 
 
@@ -216,7 +206,7 @@ def arguments() -> argparse.Namespace:
         "--only",
         default="",
         help="a regular expression for tests, which have names such as "
-        "'spring faulty: test_crash[late]'",
+        "'spring faulty: test_poison_record'",
     )
     return parser.parse_args()
 
@@ -228,13 +218,12 @@ def main() -> int:
     cells = [
         cell
         for service in services(args)
-        for form in ("correct", "faulty")
-        for cell in prepare(service, form, scratch)
+        for cell in cells_of(service)
         if re.search(args.only, str(cell))
     ]
     starting = threading.Lock()
     with ThreadPoolExecutor(args.parallel) as pool:
-        runs = [pool.submit(play, *numbered, starting) for numbered in enumerate(cells)]
+        runs = [pool.submit(play, cell, scratch, starting) for cell in cells]
     right = sum(run.result() for run in runs)
     print(f"{right} of {len(cells)} tests had the expected result")
     if right < len(cells) or args.keep:

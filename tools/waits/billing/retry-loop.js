@@ -14,6 +14,18 @@ const createPartitioner = Partitioners.DefaultPartitioner
 const receipts = kafka.producer({ createPartitioner, retry: { retries: 0 } }) // the loop retries instead
 const forwarder = kafka.producer({ createPartitioner })
 
+// KafkaJS stops a consumer for good if its handler throws an error that is not retriable, such as a rejected write.
+async function forward(topic, message) {
+  for (;;) {
+    try {
+      return await forwarder.send({ topic, messages: [message] })
+    } catch (error) {
+      console.error(`cannot write to ${topic}: ${error}`)
+      await sleep(200)
+    }
+  }
+}
+
 async function bill({ key, value, offset, headers }) {
   try {
     const order = JSON.parse(value)
@@ -23,13 +35,13 @@ async function bill({ key, value, offset, headers }) {
     const failures = Number(headers.failures ?? 0) + 1
     console.error(`attempt ${failures} for order ${key} failed: ${error}`)
     const topic = failures < attempts ? 'orders-retry' : 'dead-letters'
-    await forwarder.send({ topic, messages: [{ key, value, headers: { failures: String(failures) } }] })
+    await forward(topic, { key, value, headers: { failures: String(failures) } })
   }
 }
 
 async function retry({ key, value, headers }) {
   await sleep(backOff)
-  await forwarder.send({ topic: 'orders', messages: [{ key, value, headers }] })
+  await forward('orders', { key, value, headers })
 }
 
 async function consume(groupId, topic, handle) {

@@ -9,11 +9,10 @@ import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 
 /**
- * Bills orders with the default settings of Kafka Streams, so it commits every 30 s. The argument
- * is correct or faulty. The faulty form does not replace a thread that has died, so it stops at the
- * first write that fails.
+ * Bills orders with Kafka Streams. The argument is correct or faulty. The faulty form does not
+ * replace a thread that has died, so it stops at the first write that fails.
  */
-public class StreamsDefaults {
+public class StreamsBilling {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   public static void main(String[] args) {
@@ -23,6 +22,7 @@ public class StreamsDefaults {
     settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
     settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
     settings.put(StreamsConfig.STATE_DIR_CONFIG, "state");
+    settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 200); // each round waits for a commit
 
     var builder = new StreamsBuilder();
     var orders = builder.<String, String>stream("orders");
