@@ -19,7 +19,7 @@ var importablePackages = strings.Fields(`
 	txn
 	broker broker/brokertest broker/brokertest/released broker/fault broker/group broker/group/consumer broker/proxy
 	broker/registry broker/registry/store broker/rig broker/share broker/share/deadletter broker/share/delivery broker/share/store
-	testkit/await testkit/console testkit/console/page testkit/explain testkit/fixture testkit/logread testkit/search
+	testkit/await testkit/console testkit/console/page testkit/explain testkit/fixture testkit/logread testkit/search testkit/service
 	conformance conformance/nemesis conformance/report conformance/schemas conformance/verify
 `)
 

@@ -237,7 +237,7 @@ func TestRules(t *testing.T) {
 			if prefix == "log" && i.path != "log" || !under(i.path, prefix) {
 				continue
 			}
-			if i.test && prefix != "log" {
+			if i.test && prefix != "log" || under(i.file, "examples/eachfault") { // those are services as users write them
 				continue
 			}
 			ok := false

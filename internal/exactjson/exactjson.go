@@ -81,7 +81,7 @@ func describe(t reflect.Type) string {
 }
 
 // DecodeBody is like Decode, for the body of a request. It returns an *http.MaxBytesError if that has more than limit bytes.
-func DecodeBody(r *http.Request, limit int64, v any) error {
+func DecodeBody(r *http.Request, limit int64, v any, options ...json.Options) error {
 	text, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limit))
 	switch {
 	case err != nil:
@@ -89,5 +89,5 @@ func DecodeBody(r *http.Request, limit int64, v any) error {
 	case len(text) == 0:
 		return ErrNoBody
 	}
-	return Decode(bytes.TrimPrefix(text, []byte("\uFEFF")), v) // the body can be a file as an editor has saved it
+	return Decode(bytes.TrimPrefix(text, []byte("\uFEFF")), v, options...) // the body can be a file as an editor has saved it
 }

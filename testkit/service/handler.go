@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/notes"
 )
 
@@ -78,7 +79,7 @@ func (h *Harness) Handler(addresses func() Addresses, hasProxy bool) http.Handle
 // serve returns a handler that decodes the body of a request, which may be empty, and responds with the error of respond as JSON.
 func serve[Body any](respond func(http.ResponseWriter, *http.Request, Body) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		body, err := decode[Body](w, r)
+		body, err := decode[Body](r)
 		code := http.StatusBadRequest
 		if err == nil {
 			err = respond(w, r, body)
@@ -97,17 +98,14 @@ func writeLine(w io.Writer, value any) error {
 	return json.MarshalEncode(jsontext.NewEncoder(w, jsontext.AllowInvalidUTF8(true)), value)
 }
 
-// decode reads the whole body, after which the server notices the end of the connection. It refuses unknown fields, because a
-// misspelled "error" would turn a failed check into a passed one.
-func decode[Body any](w http.ResponseWriter, r *http.Request) (body Body, err error) {
-	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
-	if err != nil || len(text) == 0 {
-		return body, err
+// decode reads the whole body, after which the server notices the end of the connection. A misspelled "error" must not turn a failed
+// check into a passed one. But a message that a test has cut within a character must not hide its failure.
+func decode[Body any](r *http.Request) (body Body, err error) {
+	err = exactjson.DecodeBody(r, maxBodyBytes, &body, jsontext.AllowInvalidUTF8(true))
+	if errors.Is(err, exactjson.ErrNoBody) {
+		return body, nil
 	}
-	if err := json.Unmarshal(text, &body, json.RejectUnknownMembers(true), jsontext.AllowInvalidUTF8(true)); err != nil {
-		return body, fmt.Errorf("the body of the request: %w", err)
-	}
-	return body, nil
+	return body, err
 }
 
 func (s *handler) list(w http.ResponseWriter, _ *http.Request, _ struct{}) error {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,7 +31,8 @@ const (
 
 func TestMain(m *testing.M) {
 	if brokers := os.Getenv(serviceVariable); brokers != "" {
-		log.Fatal(copyOrders(brokers))
+		fmt.Println(copyOrders(brokers))
+		os.Exit(1)
 	}
 	m.Run()
 }

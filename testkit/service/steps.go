@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"iter"
 	"maps"
-	"regexp"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/lazy"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/testkit/internal/idle"
 )
@@ -130,9 +130,9 @@ func stepOf(e *event.Event) (s step, isStep bool) {
 }
 
 // varying matches the end of a transactional ID from its first word with a digit. Frameworks append counters and random IDs.
-var varying = regexp.MustCompile(`(?s)[[:alpha:]]*[0-9].*`)
+var varying = lazy.Regexp(`(?s)[[:alpha:]]*[0-9].*`)
 
 // patternOf returns a pattern for the IDs that a producer with this transactional ID can have after a restart.
 func patternOf(transactionalID string) string {
-	return varying.ReplaceAllLiteralString(transactionalID, "*")
+	return varying().ReplaceAllLiteralString(transactionalID, "*")
 }

@@ -25,9 +25,9 @@ func waitIdle(a *cli.App) *cobra.Command {
 	var consoles cli.EventFlags
 	cmd := &cobra.Command{
 		Use: "idle", Short: "Wait until your service has done all its work",
-		Long: `Wait until a group has joined, all groups have committed their records, no transaction or faulted
+		Long: `Wait until a consumer is ready, all groups have committed their records, no transaction or faulted
 request is open, and nothing has happened for 1.5 s. The default of --timeout is 60 s here. The
-command fails early if a group has skipped a record.
+command fails early if a group has skipped a record, or the service of oncelog run has ended.
 
 The broker's settings oncelog.idle.quiet.ms and oncelog.idle.ignore set the quiet period, and the
 groups and topics that are not part of the work. The command needs a broker of oncelog dev.`,

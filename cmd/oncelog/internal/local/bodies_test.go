@@ -49,6 +49,12 @@ func TestNoBodyIsAcceptedInPart(t *testing.T) {
 		if o.body == nil {
 			continue
 		}
+		if _, path, _ := strings.Cut(o.route, " "); o.try == "" { // it would wait for a service; its texts are only messages
+			for _, body := range []string{`{"unknown": 1}`, "{} {}", `{"error": "a", "error": null}`} {
+				refuses(o.route, strings.Replace(path, "{id}", "none", 1), body)
+			}
+			continue
+		}
 		for _, body := range lossyForms(o) {
 			refuses(o.route, o.try, body)
 		}
