@@ -53,11 +53,18 @@ func newLogs() *logs {
 	return &logs{offsets: map[int32]int64{}, pending: map[int64][]place{}, open: map[int32]bool{}}
 }
 
+// newClient returns a client of the test itself, whose retries outlast a failed broker.
+func newClient(bootstrap string, options ...kgo.Opt) *kgo.Client {
+	options = append(options, kgo.SeedBrokers(bootstrap), kgo.ClientID("test"), kgo.MetadataMinAge(backoff), kgo.RetryTimeout(time.Minute))
+	client, err := kgo.NewClient(options...)
+	harness.Must("create a client", err)
+	return client
+}
+
 // readLogs reads the topics to their ends. It uses none of the events from which the wait decides.
 func readLogs(ctx context.Context, bootstrap string) *logs {
 	topics := []string{inputTopic, outputTopic, offsetsTopic}
-	client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.KeepControlRecords())
-	harness.Must("read the logs", err)
+	client := newClient(bootstrap, kgo.KeepControlRecords())
 	defer client.Close()
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topics...)
 	harness.Must("list the end offsets", errors.Join(err, ends.Error()))

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/tools/interop/internal/driver"
 	"github.com/oncelog/oncelog/tools/interop/internal/harness"
@@ -150,32 +151,40 @@ func (t *trial) loadTopics() {
 	const brokersTime = `{"message.timestamp.type": "LogAppendTime"}`
 	lines += fmt.Sprintf(`{"topic": %q, "partitions": %d, "configs": %s}`, outputTopic, t.partitions, brokersTime)
 	if t.start == fixture {
-		lines += t.nextOrders(sent, 1) + `{"topic": "customers", "key": "anna", "value": "gold"}`
+		lines += t.nextOrders(1) + `{"topic": "customers", "key": "anna", "value": "gold"}`
 	}
 	t.Request(http.MethodPost, t.Server.Console+"/api/reset", lines)
 }
 
-// nextOrders returns the lines of new orders, whose value is their kind.
-func (t *trial) nextOrders(kind inputKind, count int) (lines string) {
+// nextPartition returns the partition of a new order.
+func (t *trial) nextPartition() int32 {
+	t.written++
+	return int32((t.written - 1) % t.partitions)
+}
+
+// nextOrders returns the lines of new orders for a send or a fixture. The value of each order is its kind.
+func (t *trial) nextOrders(count int) (lines string) {
 	for range count {
-		lines += fmt.Sprintf(`{"topic": %q, "partition": %d, "value": %q}`+"\n", inputTopic, t.written%t.partitions, kind)
-		t.written++
+		lines += fmt.Sprintf(`{"topic": %q, "partition": %d, "value": %q}`, inputTopic, t.nextPartition(), sent)
 	}
 	return lines
 }
 
 func (t *trial) writeInput(kind inputKind, count int) {
 	defer t.note("TEST: %d orders are %s", count, kind)
-	lines := t.nextOrders(kind, count)
 	if kind == sent {
-		t.Request(http.MethodPost, t.Server.Console+"/api/send", lines)
+		t.Request(http.MethodPost, t.Server.Console+"/api/send", t.nextOrders(count))
 		return
 	}
-	cmd := exec.CommandContext(t.Ctx, *program, "produce", inputTopic, "-b", t.Server.Bootstrap, "--input=json", "--keep-partitions",
-		"--schema-registry=none", "--timeout=35s", "--txn=test", fmt.Sprint("--abort=", kind == aborted))
-	cmd.Stdin = strings.NewReader(lines)
-	output, err := cmd.CombinedOutput()
-	harness.Must(fmt.Sprintf("oncelog produce printed %q", output), err)
+	producer := newClient(t.bootstrap(), kgo.TransactionalID("test"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	defer producer.Close()
+	var orders []*kgo.Record
+	for range count {
+		orders = append(orders, &kgo.Record{Topic: inputTopic, Partition: t.nextPartition(), Value: []byte(kind)})
+	}
+	t.Retry("begin a transaction", producer.BeginTransaction)
+	harness.Must("write the orders", producer.ProduceSync(t.Ctx, orders...).FirstErr())
+	harness.Must("end the transaction", producer.EndTransaction(t.Ctx, kind == committed))
 }
 
 func (t *trial) startService() {
