@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,6 +68,22 @@ func relay(p *process) error {
 	p.write(producer, "receipts", []byte("0"), numberInMemory(p, "0"))
 	p.pause(time.Hour)
 	return nil
+}
+
+func TestACopyAfterACrashIsNoRetry(t *testing.T) {
+	t.Parallel()
+	for name, producer := range map[string][]kgo.Opt{"idempotent": nil, "plain": {kgo.DisableIdempotentWrite()}} {
+		v := verdictOf(t, setting{}, func(s *serviceScene) {
+			s.run(biller{producer: producer}.main)
+			s.processOne(crashAfterWrite, 2)
+			s.test.Error("a duplicate")
+		})
+		for _, want := range []string{"killed before it got the response", "idempotence cannot prevent", "group billing"} {
+			if !strings.Contains(v.log, want) || strings.Contains(v.log, "retried") {
+				t.Errorf("%s: want %q, and no retry:\n%s", name, want, v.log)
+			}
+		}
+	}
 }
 
 func TestAWaitOutlastsTheRestartOfAServiceWithoutAGroup(t *testing.T) {

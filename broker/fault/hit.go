@@ -80,6 +80,9 @@ func (h *Hit) finish(outcome string) {
 	defer s.mu.Unlock()
 	if h.Rule.Crashes() && !h.Failed && !h.missed {
 		outcome += ", and the service was killed"
+		if h.Action == event.Hang {
+			h.Action = event.Crash
+		}
 	}
 	h.emitEventLocked(outcome, h.next != nil)
 	h.Outcome = outcome

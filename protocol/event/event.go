@@ -79,7 +79,7 @@ const (
 	// Fault: a fault rule fired: Rule, API, State (the rule's action), Outcome, Reason (the rule's text and the outcome),
 	// Code if it responds with an error, and the names from the request. Lasting is set if the fault continues until the
 	// rule ends or a user releases it; another event reports its end. Took is the time since the rule fired. Action is
-	// NoResponse, Disconnect if the connection has ended before the fault, or "hang" if it stays open without responses. Forwarded
+	// NoResponse, Disconnect if the connection has ended before the fault, or Hang or Crash if it stays open without responses. Forwarded
 	// and Delivered have the effect on the request and its response, whatever the rule's action is.
 	Fault
 	// Delivery: records of a share group changed state: Group, Topic, Partition, Offset to LastOffset, State ("acquired",
@@ -275,6 +275,12 @@ const ReconnectTime = 500 * time.Millisecond
 
 // Hang is the Action of a Fault event after which the client's connection stays open without responses.
 const Hang = "hang"
+
+// Crash is like Hang, but the client's process is then killed, so the client never repeats its request.
+const Crash = "crash"
+
+// Hangs reports whether the connection of a Fault event has stayed open without responses.
+func (e *Event) Hangs() bool { return e.Action == Hang || e.Action == Crash }
 
 // Deletes reports whether e marks the end of a topic, by its deletion or by a reset. Later events
 // with that name are those of another topic.

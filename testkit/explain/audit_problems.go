@@ -36,7 +36,7 @@ func (c *Copy) advice() string {
 	switch first, second := c.earlier, c.later; {
 	case c.Cause == Reconnected && c.followsFault():
 		return ifResentOrRetried
-	case second.ProducerID < 0 || c.Cause == Forgotten || c.Cause == NewProducer:
+	case second.ProducerID < 0 || c.Cause == Forgotten || c.Cause == NewProducer || c.Cause == Crashed:
 		return c.Cause.Do()
 	case c.Cause == Delayed && !c.repeatsTransaction:
 		return ifResent
@@ -107,7 +107,7 @@ func (a *Audit) explainMissing(one *attempt) Explanation {
 // at that point gets its input again, and may write other records for it.
 func (a *Audit) mayHaveEndedWaiting(one *attempt) bool {
 	conn := one.Connection()
-	hang := history.First(a.history.Hits(), func(hit *history.Hit) bool { return hit.Action == event.Hang && hit.Connection() == conn })
+	hang := history.First(a.history.Hits(), func(hit *history.Hit) bool { return hit.Hangs() && hit.Connection() == conn })
 	if hang == nil {
 		return false
 	}

@@ -16,6 +16,8 @@ import (
 const (
 	// BriefTime is how long the explanation may delay a failed test.
 	BriefTime = 4 * time.Second
+	// AccountHeading is the line above the account of the period.
+	AccountHeading = "During this test:"
 	// maxBriefLines leaves one of 15 lines for the heading of the test runner.
 	maxBriefLines = 14
 	// minAccountLines is how many of them the findings must leave to the account.
@@ -43,7 +45,7 @@ func Brief(s *Summary, overlapped bool) string {
 		}
 		return strings.Join(append(fit(blocks, room), last...), "\n") + "\n"
 	}
-	lines := append(fit(blocks, room-1-min(len(s.account)+len(facts), minAccountLines)), "During this test:")
+	lines := append(fit(blocks, room-1-min(len(s.account)+len(facts), minAccountLines)), AccountHeading)
 	room -= len(lines)
 	shown := fit(facts, max(room-len(s.account), room/2))
 	above := len(likely)
@@ -127,6 +129,8 @@ func (x *Explanation) brief() (title, cause, do string) {
 	case x.Cause == NewProducer:
 		title += " (" + x.copy.original() + ")"
 		cause += " (first " + x.copy.earlier.Who() + ", then " + x.Batch.Who() + ")"
+	case x.Cause == Crashed:
+		title += " (" + x.copy.original() + ")"
 	case x.Problem == Equal && x.copy != nil:
 		title += " (" + x.copy.original() + ")"
 		cause += x.copy.ruleRemark()

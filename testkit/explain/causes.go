@@ -62,6 +62,7 @@ const (
 	Reconnected Cause = "equal records came on a new connection, and the events do not show whether the first response arrived"
 	Delayed     Cause = "equal records came during a delay, and the events do not show whether the client had stopped waiting"
 	NewProducer Cause = "the client got no successful response, and a producer with another client id then sent equal records"
+	Crashed     Cause = "the program was killed before it got the response, and wrote equal records after its restart"
 
 	// Causes of lost records.
 	LeaderReplaced Cause = "only the leader had the records, and another broker became the leader"
@@ -222,6 +223,8 @@ var meanings = map[Cause]meaning{
 	Delayed:          {do: ifResentOrRetried},
 	NewProducer: {do: "if the program creates a new producer after an error and sends the records again, they are duplicates. " +
 		"Idempotence cannot prevent those: " + ownKeys},
+	Crashed: {do: "idempotence cannot prevent a duplicate after a restart. Commit the input's offsets in one transaction with the output, " +
+		"or, " + ownKeys},
 
 	UncleanElection: {do: "send the records again, and keep unclean.leader.election.enable=false: acks=all does not protect against this. " +
 		"If it was false, an operator forced the election, or a majority of the replicas lost their data"},

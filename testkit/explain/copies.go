@@ -246,6 +246,9 @@ func (w *write) wasOvertakenBy(e *history.Event) bool {
 
 // note adds a copy of one record to the result, as a part of the newest range if it continues that.
 func (m *matcher) note(c Copy) {
+	if c.evidence != nil && c.evidence.Action == event.Crash { // a dead client retries nothing
+		c.Cause = Crashed
+	}
 	if len(m.found) > 0 {
 		last := &m.found[len(m.found)-1]
 		continues := last.FirstPartition == c.FirstPartition && last.First+last.Count == c.First && last.Second+last.Count == c.Second
@@ -259,7 +262,7 @@ func (m *matcher) note(c Copy) {
 
 // proven reports whether the records are known to be copies, and not only equal.
 func (c *Copy) proven() bool {
-	return !slices.Contains([]Cause{Reconnected, Delayed, NewProducer}, c.Cause)
+	return !slices.Contains([]Cause{Reconnected, Delayed, NewProducer, Crashed}, c.Cause)
 }
 
 // followsFault reports whether a fault rule or an outage has touched the first of the records.

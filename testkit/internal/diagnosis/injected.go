@@ -104,7 +104,7 @@ func TransactionBlocker(h *history.History, f *history.Fence) *history.Event {
 
 // hangsUntil reports whether the fault hit has left its client without a response, and no retry has arrived before the timeout.
 func hangsUntil(h *history.History, hit, timeout *history.Event) bool {
-	if hit.Action != event.Hang {
+	if !hit.Hangs() {
 		return false
 	}
 	for i := hit.Position(); i < timeout.Position(); i++ {

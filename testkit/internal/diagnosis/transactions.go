@@ -108,7 +108,7 @@ func (f *facts) withOpenTransaction(found finding, t *history.Transaction) findi
 // a broker, since the last reset.
 func (f *facts) hasLostConnection(t *history.Transaction) bool {
 	return slices.ContainsFunc(history.After(f.hits, f.history.LastReset()), func(hit *history.Hit) bool {
-		isClosed := hit.Delivered == event.Dropped && hit.Action != event.Hang
+		isClosed := hit.Delivered == event.Dropped && !hit.Hangs()
 		return isClosed && hit.Client == t.Begin.Client || hit.State == string(fault.Kill) && hit.Lasting
 	})
 }
