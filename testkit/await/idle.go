@@ -77,7 +77,6 @@ func (c *Cluster) Idle(ctx context.Context) error {
 	if err := w.wait(ctx); err != nil {
 		return err
 	}
-	w.last.notePassed()
 	w.last.remember(called)
 	w.last.noteUnconfirmed()
 	c.Reads.countWait()
@@ -222,17 +221,6 @@ func (s *survey) remember(called time.Time) {
 		step.topics[g.Name] = g.Topics
 	}
 	s.Tests.Journal.update(func(steps *steps) { steps.idle = step })
-}
-
-// notePassed gives a note for each topic whose records, since the last wait, no consumer has been sent.
-func (s *survey) notePassed() {
-	for _, t := range s.Tails {
-		isNew := func(p int32) bool { return s.ends[t.Topic][p].Offset > s.steps.idle.settled(s.topics[t.Topic], p) }
-		if t.HasRecords && slices.ContainsFunc(s.topics[t.Topic].Partitions.Numbers(), isNew) {
-			s.notef("client %s has no group, and began behind the records of %s. If it needs them, wait until idle before you write",
-				t.Client, t.Topic)
-		}
-	}
 }
 
 // noteUnconfirmed gives the notes of a wait for each group about commits whose client has not learned of their success.

@@ -1,7 +1,6 @@
 package await_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -43,7 +42,10 @@ func TestIdleWaitsForThePositionOfAConsumerWithoutAGroup(t *testing.T) {
 			p.server.Fault(p, "delay api=ListOffsets client=billing for=3s")
 			p.start(reader)
 		}},
-		{name: "it begins behind older records", workers: []worker{late}, ends: 5*sec + quiet},
+		{name: "it begins behind the input", workers: []worker{late},
+			ends: timeout, fails: "no group has read orders|Client billing has no group, and began behind these records"},
+		{name: "it begins behind the record of a producer", workers: []worker{late}, steps: func(p *plant) { p.produce(p.stage.client(), 1) },
+			ends: timeout, fails: "no group has read orders|began behind these records"},
 		{name: "it runs on after a clear", workers: []worker{reader}, ends: quiet, steps: func(p *plant) {
 			sendWhenIdle(p)
 			time.Sleep(sec)
@@ -72,18 +74,5 @@ func TestIdleWaitsForThePositionOfAConsumerWithoutAGroup(t *testing.T) {
 			p.idle()
 			stage.kill()
 		}, receipts: 1},
-	})
-}
-
-func TestAConsumerThatHasBegunBehindTheInputGetsANote(t *testing.T) {
-	t.Parallel()
-	inPlant(t, "", func(p *plant) {
-		p.send("tea")
-		p.start(worker{assigns: true, noCommit: "*", options: []kgo.Opt{latest}})
-		p.idle()
-		const want = "client billing has no group, and began behind the records of orders"
-		if notes := p.notes.take(); !strings.Contains(notes, want) {
-			t.Errorf("notes %q, want %q", notes, want)
-		}
 	})
 }

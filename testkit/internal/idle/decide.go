@@ -201,12 +201,12 @@ func openTransaction(f *Facts) *Obstacle {
 
 // unreadInput returns an obstacle if the test's input has no reader. Each topic of a send needs a group, and so does at least one
 // topic of a fixture. A consumer without a group commits no offsets. So it counts only if it fills a table for a group, which shows
-// in its name or in other input that a group reads, or if it has been sent nothing.
+// in its name or in other input that a group reads.
 func unreadInput(f *Facts) *Obstacle {
 	hasGroup := func(in Input) bool { return len(f.groupsOf(in.Topic)) > 0 }
 	anyHasGroup := slices.ContainsFunc(f.Inputs, hasGroup)
 	isRead := func(in Input) bool {
-		return hasGroup(in) || in.IsTable || in.Reader != "" && anyHasGroup || f.isPassed(in.Topic)
+		return hasGroup(in) || in.IsTable || in.Reader != "" && anyHasGroup
 	}
 	fixtureIsRead := slices.ContainsFunc(f.Inputs, func(in Input) bool { return in.Fixture && isRead(in) })
 	unread := slices.DeleteFunc(slices.Clone(f.Inputs), func(in Input) bool { return isRead(in) || !in.Sent && fixtureIsRead })
@@ -221,7 +221,7 @@ func unreadInput(f *Facts) *Obstacle {
 		names = append(names, in.Topic)
 	}
 	o := &Obstacle{Text: fmt.Sprintf("no group has read %s, which the test has written%s", phrase.FirstOf(names, maxNamed), f.otherTopics())}
-	o.Advice = append([]string{startAdvice}, f.IgnoreAdvice(names[0])...)
+	o.Advice = append([]string{f.readerAdvice(names[0])}, f.IgnoreAdvice(names[0])...)
 	return o
 }
 

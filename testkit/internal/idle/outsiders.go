@@ -19,7 +19,6 @@ type Tail struct {
 	Client string    // the one that has found its position last
 	Since  time.Time // when it did
 
-	HasRecords bool
 	// IsAtEnd is true if they have no work: one of them has begun behind the records of each partition, and no client was sent these.
 	IsAtEnd bool
 }
@@ -42,7 +41,6 @@ func TailOf(topic string, partitions []*Partition, scope *Scope) *Tail {
 			}
 		}
 		if p.Start < p.End {
-			tail.HasRecords = true
 			tail.IsAtEnd = tail.IsAtEnd && beganAtEnd && !wasSent
 		}
 	}
@@ -83,9 +81,15 @@ func (f *Facts) IsOfService(client string) bool {
 	return slices.ContainsFunc(f.Groups, func(g Group) bool { return isNamedAfter(g.Name) || slices.ContainsFunc(g.Clients, hasSameOrigin) })
 }
 
-// isPassed reports whether only consumers without a group are there, and have begun behind all records of a topic.
-func (f *Facts) isPassed(topic string) bool {
-	return slices.ContainsFunc(f.Tails, func(t Tail) bool { return t.Topic == topic && t.IsAtEnd })
+// readerAdvice returns the advice for a topic whose records no consumer has got. One that has begun behind them does not count,
+// because it can be the test's own, beside a service that has yet to start.
+func (f *Facts) readerAdvice(topic string) string {
+	i := slices.IndexFunc(f.Tails, func(t Tail) bool { return t.Topic == topic && t.IsAtEnd })
+	if i < 0 {
+		return startAdvice
+	}
+	return fmt.Sprintf("%s. Client %s has no group, and began behind these records: if it needs them, wait until idle before you write",
+		startAdvice, f.Tails[i].Client)
 }
 
 // untraceable returns the obstacle for a consumer without a group that has records to work on.
@@ -107,11 +111,9 @@ func unsettledTails(f *Facts) *Obstacle {
 			return f.untraceable(t.Client, t.Topic)
 		}
 	}
-	for _, p := range slices.SortedFunc(maps.Keys(f.Past.Written), progress.Place.Compare) {
-		if !f.isPassed(p.Topic) {
-			text := fmt.Sprintf("no group has read %s, which a client has written", p.Topic)
-			return &Obstacle{Text: text, Advice: append([]string{startAdvice}, f.IgnoreAdvice(p.Topic)...)}
-		}
+	if written := slices.SortedFunc(maps.Keys(f.Past.Written), progress.Place.Compare); len(written) > 0 {
+		text := fmt.Sprintf("no group has read %s, which a client has written", written[0].Topic)
+		return &Obstacle{Text: text, Advice: append([]string{f.readerAdvice(written[0].Topic)}, f.IgnoreAdvice(written[0].Topic)...)}
 	}
 	last := slices.MaxFunc(f.Tails, func(a, b Tail) int { return a.Since.Compare(b.Since) })
 	until := last.Since.Add(f.Quiet)
