@@ -103,8 +103,18 @@ func TestEachFaultFailsIfItCannotDoItsWork(t *testing.T) {
 				s.eachFault(oneReceipt)
 			},
 		},
-		"no connection": {fails("has neither joined a group nor written a record", "KAFKA_BOOTSTRAP_SERVERS"), func(s *serviceScene) {
-			s.run(startsIn(time.Hour, biller{}.main))
+		"no connection": {
+			outcome{
+				failure: []string{"has neither joined a group nor written a record", "KAFKA_BOOTSTRAP_SERVERS"},
+				log:     []string{"no consumer has come within 15 s"},
+			},
+			func(s *serviceScene) {
+				s.run(startsIn(time.Hour, biller{}.main))
+				s.eachFault(oneReceipt)
+			},
+		},
+		"a script that does not wait": {fails("exit code 0 during its start", "use exec"), func(s *serviceScene) {
+			s.run(func(*process) error { return nil })
 			s.eachFault(oneReceipt)
 		}},
 		"exit before a fault": {fails("before its first fault", "has ended with exit code 1", "no database"), func(s *serviceScene) {

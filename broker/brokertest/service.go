@@ -29,8 +29,8 @@ func (s *Server) Run(t testing.TB, args ...string) {
 }
 
 // RunCommand starts the service under test, and ends it and its children with the test t, even if that is killed. It needs
-// Options.TCP. The service gets the brokers' addresses in KAFKA_BOOTSTRAP_SERVERS, and in the other variables that oncelog try
-// sets. Its output goes to that of t.
+// Options.TCP. The service gets the brokers' addresses in KAFKA_BOOTSTRAP_SERVERS, and in the other variables in which oncelog try
+// passes them. Its output goes to that of t.
 //
 // The default timeout of each wait begins when the service has started, which may take 300 s. A wait fails at once if the service
 // has ended. A rule with then=crash, such as "lose-response api=Produce topic=receipts then=crash", kills the service, and starts it again.
@@ -130,6 +130,7 @@ func (s *Server) EachFault(t testing.TB, send, check func(n int) error, skip ...
 			problem = send(next.Round)
 		case service.Check:
 			problem = check(next.Round)
+		case service.Poll:
 		case service.Pass:
 			return
 		default:

@@ -47,6 +47,20 @@ func (r *Rounds) awaitReady(ctx context.Context) error {
 	return r.awaitIdle(ctx)
 }
 
+// hasConsumerWithin reports whether a consumer polls within the given time. It also returns true when the service has ended, or ctx does.
+func (h *Harness) hasConsumerWithin(ctx context.Context, limit time.Duration) bool {
+	requests := &traffic.Of(h.config.Faults).Progress
+	seen := requests.Polls()
+	for began := time.Now(); time.Since(began) < limit; {
+		s := h.state()
+		hasStarted := s.programs > 0 && s.start == nil
+		if hasStarted || s.failure != nil || requests.Polls() > seen || !sleep.For(ctx, pollPause) {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitConsumers is the wait of awaitReady. It returns the number of connected members.
 func (h *Harness) awaitConsumers(ctx context.Context, c *await.Cluster) (members int, err error) {
 	requests := &traffic.Of(h.config.Faults).Progress

@@ -140,7 +140,7 @@ func (s step) name() string {
 	case s.kind == acknowledgement:
 		return "acknowledge " + s.input()
 	case s.kind == endTransaction:
-		return "end transaction " + s.transactions
+		return "end transaction" + s.ids(" ")
 	}
 	return "commit " + s.input()
 }
@@ -153,9 +153,17 @@ func (s step) words() string {
 	case s.kind == acknowledgement:
 		return "an acknowledgement of " + s.input()
 	case s.kind == endTransaction:
-		return "the end of a transaction of " + s.transactions
+		return "the end of a transaction" + s.ids(" of ")
 	}
 	return "a commit of " + s.input()
+}
+
+// ids returns the pattern for the transactional IDs of s behind a prefix, or "" if it matches all.
+func (s step) ids(prefix string) string {
+	if s.transactions == "*" {
+		return ""
+	}
+	return prefix + s.transactions
 }
 
 func (s step) input() string {

@@ -117,7 +117,8 @@ func (r *Rounds) explanation(ctx context.Context) string {
 	if err != nil {
 		return heading + indented("That is not known: "+err.Error())
 	}
-	return heading + indented(strings.TrimSpace(explain.Brief(summary, false)))
+	brief := strings.Replace(explain.Brief(summary, false), explain.AccountHeading+"\n", "", 1) // it covers less than the test
+	return heading + indented(strings.TrimRight(brief, "\n"))
 }
 
 func indented(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }

@@ -117,6 +117,8 @@ func (h *Harness) supervise(ctx context.Context, hits <-chan fault.Hit) error {
 func (h *Harness) tolerateLocked(p *Program) error {
 	text := fmt.Sprintf("%s has ended with %s", p.subjectLocked(), p.status.Exit)
 	switch {
+	case !p.status.Failed && h.start != nil && h.start.isFirst:
+		return errors.New(text + " during its start. If the command starts it in the background, let that wait for it, or use exec")
 	case !slices.ContainsFunc(h.round.rules, h.hasMatched):
 		return errors.New(text)
 	case !p.status.Failed:
@@ -138,8 +140,8 @@ func (h *Harness) hasMatched(rule string) bool {
 // hasHit reports whether the rule with this ID has hit a request.
 func (h *Harness) hasHit(rule string) bool { return len(h.config.Faults.Hits(rule)) > 0 }
 
-// restart starts the programs that have exited again. If crash is not nil, it first kills all of them, because a request does
-// not show which process has sent it. The waits pause meanwhile.
+// restart kills all programs, and starts them again, after the hit crash or, if that is nil, after an exit. It spares none, because
+// neither a request nor a transaction shows which process it belongs to. The waits pause meanwhile.
 func (h *Harness) restart(ctx context.Context, crash *fault.Hit) error {
 	var programs []*Program
 	var earlier start
@@ -162,6 +164,8 @@ func (h *Harness) restart(ctx context.Context, crash *fault.Hit) error {
 		}
 		if crash != nil {
 			err = h.kill(ctx, programs, crash, commitTime)
+		} else {
+			err = h.order(ctx, programs, Kill)
 		}
 		return cmp.Or(err, h.cleanUp(ctx, c))
 	})

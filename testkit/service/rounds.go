@@ -28,6 +28,8 @@ const (
 	checkTime = 40 * time.Second
 	// longestCheckPause limits the time between two checks.
 	longestCheckPause = 2 * time.Second
+	// silenceTime is how long the first wait lasts before it says what it waits for.
+	silenceTime = 15 * time.Second
 	// maxMisses is the number of rounds within which the rules of a trial must hit.
 	maxMisses = 3
 )
@@ -41,10 +43,11 @@ type Options struct {
 // An Action is what a test must do next.
 type Action string
 
-// The actions. After Send and Check, the test calls Rounds.Next.
+// The actions. After Send, Check and Poll, the test calls Rounds.Next.
 const (
 	Send  Action = "send"  // send the input of the round
 	Check Action = "check" // check the results of all rounds so far
+	Poll  Action = "poll"  // nothing; the instruction only has progress
 	Pass  Action = "pass"  // end; the service has survived each fault
 	Fail  Action = "fail"  // fail with the report
 )
@@ -167,7 +170,7 @@ func (r *Rounds) End(ctx context.Context) error {
 // advance is Next, with a failure of the test as its error.
 func (r *Rounds) advance(ctx context.Context, problem error) (Instruction, error) {
 	switch {
-	case r.asked == "":
+	case r.asked == "", r.asked == Poll:
 		return r.beginFirst(ctx)
 	case r.asked == Send && problem != nil:
 		return Instruction{}, fmt.Errorf("send(%d) has failed: %w", r.number, problem)
@@ -186,8 +189,13 @@ func (r *Rounds) advance(ctx context.Context, problem error) (Instruction, error
 	return r.beginRound(ctx)
 }
 
-// beginFirst waits until the service is ready for the first input.
+// beginFirst waits until the service is ready for the first input. If no client comes for a while, it returns Poll once, because a
+// service that does not use this broker would leave the test silent for minutes.
 func (r *Rounds) beginFirst(ctx context.Context) (Instruction, error) {
+	if r.asked != Poll && !r.h.hasConsumerWithin(ctx, silenceTime) {
+		const progress = "no consumer has come within %s, and the test goes on waiting. Does the service run, and read KAFKA_BOOTSTRAP_SERVERS?"
+		return Instruction{Do: Poll, Progress: fmt.Sprintf(progress, diagnosis.Seconds(silenceTime))}, nil
+	}
 	if err := r.awaitReady(ctx); err != nil {
 		return Instruction{}, err
 	}
@@ -367,7 +375,7 @@ func (r *Rounds) endRules(ctx context.Context) (err error) {
 // learn records one of the first rounds, and makes the plan after the last.
 func (r *Rounds) learn(seen observation) error {
 	if !seen.hasInput {
-		return fmt.Errorf("send(%d) has sent no record with the broker's send. Use that, because the faults would hit a producer of "+
+		return fmt.Errorf("send(%d) has sent no record with the broker's send, kafka.send. Use that, because the faults would hit a producer of "+
 			"the test as if it were the service", r.number)
 	}
 	r.learned = append(r.learned, seen)

@@ -8,7 +8,7 @@ export type Step = (n: number) => unknown
 
 interface Instruction {
   id: string
-  do: 'send' | 'check' | 'pass' | 'fail'
+  do: 'send' | 'check' | 'poll' | 'pass' | 'fail'
   round: number
   progress?: string
   report?: string
@@ -42,11 +42,13 @@ export async function eachFault(console: string, steps: Record<'send' | 'check',
       if (next.progress) process.stderr.write(`oncelog: ${next.progress}\n`)
       if (next.do === 'pass') return
       if (next.do === 'fail') throw new Error(next.report, failure)
+      body = {}
+      if (next.do === 'poll') continue
       const [result] = await Promise.allSettled([Promise.try(steps[next.do], next.round)])
       if (next.do === 'check' && result.status === 'fulfilled' && result.value === false) throw new TypeError(returnsFalse)
       failure = result.status === 'rejected' ? { cause: result.reason } : undefined
       if (isSkip(failure?.cause)) throw failure?.cause
-      body = failure === undefined ? {} : { error: textOf(failure.cause) }
+      if (failure !== undefined) body = { error: textOf(failure.cause) }
     }
   }
   const context: { signal?: AbortSignal } = { signal: controller.signal }

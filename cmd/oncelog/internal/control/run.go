@@ -35,8 +35,8 @@ func RunCommand(a *cli.App) *cobra.Command {
 		Long: `Start your service against a broker of oncelog dev, and keep it until this command or the broker
 ends. The test packages use this command for their method run.
 
-The service gets the broker's address in KAFKA_BOOTSTRAP_SERVERS and the other variables of
-oncelog try, and in place of {brokers} in its arguments and in --env. Its output goes to standard
+The service gets the broker's address in KAFKA_BOOTSTRAP_SERVERS and in other usual
+variables, and in place of {brokers} in its arguments and in --env. Its output goes to standard
 error. The command prints one line when the service has been started.
 
 A rule with then=crash kills the service and its children at a request, and starts it again. The

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
@@ -24,6 +26,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 	"github.com/oncelog/oncelog/testkit/await"
 	"github.com/oncelog/oncelog/testkit/console"
+	"github.com/oncelog/oncelog/testkit/service"
 )
 
 // A departure is a request whose client disconnects, and the requests that prepare it. Each is a method, a target and a body,
@@ -53,10 +56,7 @@ var departures = []departure{
 	{"GET /api/wait/transaction", []string{openOrder}, "GET /api/wait/transaction?id=page"},
 	{"GET /api/wait/hit", []string{heldProduce}, "GET /api/wait/hit?rule=hold+api=Produce+topic=orders+times=1"},
 	{"POST /api/rounds", []string{processor}, "POST /api/rounds"},
-	{"POST /api/rounds/{id}", nil, "POST /api/rounds/none"},
 	{"POST /api/services", []string{processor}, `POST /api/services {"name": "billing"}`},
-	{"PUT /api/services/{id}", nil, `PUT /api/services/none {"starts": 1}`},
-	{"DELETE /api/services/{id}", nil, "DELETE /api/services/none"},
 	{"POST /api/records", nil, `POST /api/records {"topic": "orders", "value": "o", "transaction": "commit"}`},
 	{"POST /api/records", []string{"DELETE /api/faults", heldProduce}, sendOrder},
 	{"POST /api/records/{end}", []string{openOrder}, "POST /api/records/commit"},
@@ -91,6 +91,7 @@ var departures = []departure{
 }
 
 // allDepartures returns at least one departure for each operation, but for those of a playing demo, which package web tests.
+// It also leaves out those with the random ID of rounds or of a service, which run the code of the request that has returned it.
 func allDepartures(t *testing.T) []departure {
 	all := slices.Clone(departures)
 	for _, o := range operations {
@@ -98,6 +99,7 @@ func allDepartures(t *testing.T) []departure {
 		isListed := slices.ContainsFunc(departures, func(d departure) bool { return d.route == o.route })
 		switch {
 		case isListed, strings.HasPrefix(path, "/api/demos/{name}"):
+		case strings.HasPrefix(path, "/api/rounds/"), strings.HasPrefix(path, "/api/services/"):
 		case o.try != "":
 			all = append(all, departure{o.route, nil, method + " " + o.try + " " + o.send})
 		default:
@@ -199,6 +201,11 @@ func (s *site) openCluster() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/api/", page)
 	mux.Handle("/api/wait/hit", await.Handler(await.Config{Faults: rules})) // the cluster does not have this proxy's rules
+	harness := service.New(service.Config{
+		Reach:  func() []kgo.Opt { return []kgo.Opt{kgo.SeedBrokers(brokers.Bootstrap()...), kgo.Dialer(network.Dial)} },
+		Faults: rules, Tests: await.Tests{Journal: new(await.Journal), Events: c.Events},
+	})
+	mux.Handle("/api/rounds", harness.Handler(nil, true)) // likewise
 	mux.Handle("/", proxy.BeforeRegistry(rules, c.Registry()))
 	return mux
 }

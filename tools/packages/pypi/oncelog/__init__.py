@@ -115,9 +115,10 @@ class Broker:
             while True:
                 if progress := step.get("progress"):
                     _runners.displays[-1](f"oncelog: {progress}")
-                if step["do"] not in {"send", "check"}:
+                if step["do"] in {"pass", "fail"}:
                     break
-                failure = _rounds.call(step["do"], send if step["do"] == "send" else check, step["round"])
+                if step["do"] != "poll":
+                    failure = _rounds.call(step["do"], send if step["do"] == "send" else check, step["round"])
                 step = json.loads(ask(self.console, "POST", path, _rounds.outcome_of(failure), socket_timeout=math.inf))
         except BaseException:
             with suppress(OSError, RuntimeError):  # the error that has ended the rounds says more

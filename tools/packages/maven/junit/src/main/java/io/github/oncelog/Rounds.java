@@ -33,7 +33,9 @@ final class Rounds {
                 break;
             }
             id = next.get("id").getAsString();
-            failure = failureOf(action.equals("send") ? send : check, next.get("round").getAsInt());
+            if (!action.equals("poll")) {
+                failure = failureOf(action.equals("send") ? send : check, next.get("round").getAsInt());
+            }
             next = api.nextInstruction("/api/rounds/" + next.get("id").getAsString(), outcome(failure));
         }
         id = null;
