@@ -236,7 +236,7 @@ func TestTheReportOfEachFault(t *testing.T) {
 		}
 		rest = after
 	}
-	for _, earlier := range []string{"RECORD_LIST_TOO_LARGE", "UNKNOWN_MEMBER_ID", "are lost"} {
+	for _, earlier := range []string{"INVALID_RECORD", "UNKNOWN_MEMBER_ID", "are lost"} {
 		if strings.Contains(v.failure, earlier) {
 			t.Errorf("the report has %q, which belongs to an earlier fault:\n%s", earlier, v.failure)
 		}

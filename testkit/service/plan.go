@@ -21,9 +21,9 @@ type trial struct {
 // then separates the two parts of the name of a trial with a handler.
 const then = ", then "
 
-// rejection is an error that no client retries. Java's client would split a batch after MESSAGE_TOO_LARGE, and old clients do not
-// know INVALID_RECORD.
-const rejection = "RECORD_LIST_TOO_LARGE"
+// rejection is an error that reaches the application. Java's client would split a batch and send it again after MESSAGE_TOO_LARGE,
+// and kafka-python also after RECORD_LIST_TOO_LARGE.
+const rejection = "INVALID_RECORD"
 
 // planOf returns the trials of the steps in their order: first those without a crash, and within each part by name. The order in
 // which requests arrive differs from run to run.
