@@ -95,6 +95,6 @@ func TestIdleWaitsForTheBackoffOfAProducer(t *testing.T) {
 			kgo.MetadataMinAge(5*sec), kgo.DisableIdempotentWrite()),
 		with("the broker recognizes the retry", "lose-response"+write, 2*sec, 2),
 		with("also a late one", "error code=REQUEST_TIMED_OUT at=response"+write, 4*sec+quiet, 2, slow),
-		with("acks=0 has no retry", "drop"+write, 2*sec, 1, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck())),
+		with("acks=0 can lose the next write unseen", "drop"+write, 10*sec, 1, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck())),
 	})
 }

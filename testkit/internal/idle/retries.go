@@ -29,12 +29,16 @@ type FailedWrite struct {
 	isWhole bool            // it has failed in all its partitions, including those that its event does not name
 }
 
-// failedWriteOf returns the FailedWrite that e reports, or nil. With acks=0, a client learns of no failure.
+// closingActs lists the faults that end the connection of a write with acks=0.
+var closingActs = []string{"drop", "lose-response", "close", "error"}
+
+// failedWriteOf returns the FailedWrite that e reports, or nil. With acks=0, a client repeats nothing. But a rule that ends its
+// connection also swallows its next write, unseen, so its work can go on after a long silence.
 func failedWriteOf(e *event.Event) *FailedWrite {
-	if e.Kind != event.Fault || kmsg.Key(e.API) != kmsg.Produce || e.Action == event.NoResponse {
+	if e.Kind != event.Fault || kmsg.Key(e.API) != kmsg.Produce {
 		return nil
 	}
-	isLost := e.Delivered == event.Dropped
+	isLost := e.Delivered == event.Dropped || e.Action == event.NoResponse && slices.Contains(closingActs, e.State)
 	isRetriable := e.Delivered == event.Replaced && kerr.IsRetriable(kerr.ErrorForCode(e.Code))
 	if !isLost && !isRetriable {
 		return nil
