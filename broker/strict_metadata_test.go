@@ -15,7 +15,8 @@ func TestALateChangeEndsWithoutItsSecondNotice(t *testing.T) {
 		"at a reset":         func(b *core) { b.beginReset(t.Context()) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := &core{strict: new(strictMode)}
+			b := &core{strict: new(strictMode), topics: new(topics)}
+			b.topics.set.Store(new(topicSet))
 			b.strict.topics.apply(lateNotice{Request: "r", Begins: []string{"t"}}, new(cluster.Image), maxPeerChangeTime)
 			_, before := b.strict.topics.shown("t", cluster.UUID{1})
 			end(b)

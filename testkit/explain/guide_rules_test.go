@@ -36,6 +36,7 @@ type guideScenario struct {
 	midway    bool          // the rule is added while the service has written its receipts, but not committed
 	endsAfter time.Duration // the test ends the rule, because clients may not get past it
 	fails     string        // a part of the error, if the guide shows a mistake
+	needsRun  bool          // it crashes the service, so TestARuleCrashesTheService of brokertest plays it
 }
 
 var (
@@ -54,8 +55,6 @@ var guideScenarios = map[string][]guideScenario{
 	"error api=Heartbeat group=billing code=REBALANCE_IN_PROGRESS":         plain,
 	"error api=OffsetCommit group=billing idle=no code=ILLEGAL_GENERATION": plain,
 	"error api=OffsetCommit group=billing code=REBALANCE_IN_PROGRESS":      plain,
-	"error api=OffsetCommit topic=orders code=UNKNOWN_MEMBER_ID":           plain,
-	"error api=Produce topic=receipts code=INVALID_RECORD":                 plain,
 	"error api=Produce topic=orders code=NOT_LEADER_OR_FOLLOWER":           plain,
 	"error api=Produce topic=receipts code=TOPIC_AUTHORIZATION_FAILED":     {{}, {txid: "billing"}},
 	"error api=TxnOffsetCommit group=billing code=ILLEGAL_GENERATION":      transactional,
@@ -81,6 +80,9 @@ var guideScenarios = map[string][]guideScenario{
 	"lose-response api=Produce topic=orders":           plain,
 	"lose-response api=Produce topic=receipts":         plain,
 	"lose-response api=Produce topic=reciepts times=1": {{fails: "never happened"}},
+	"lose-response api=Produce topic=reciepts":         {{fails: "never happened"}},
+
+	"lose-response api=Produce topic=receipts then=crash": {{needsRun: true}},
 }
 
 // rulesIn returns the rules in a text: each fault's name with keys behind it, and the argument of a command that adds a rule.
@@ -110,7 +112,7 @@ func TestEachRuleOfTheGuidesHasAScenario(t *testing.T) {
 			return err
 		}
 		text, err := fs.ReadFile(guides, path)
-		for _, rule := range rulesIn(strings.NewReplacer("{INPUT}", "orders", "{OUTPUT}", "receipts").Replace(string(text))) {
+		for _, rule := range rulesIn(string(text)) {
 			if delete(unused, rule); len(guideScenarios[rule]) == 0 {
 				t.Errorf("%s has the rule %q: add it to guideScenarios", path, rule)
 			}
@@ -145,6 +147,9 @@ func TestACorrectServicePassesWithUnknownMemberID(t *testing.T) {
 }
 
 func (s guideScenario) check(t *testing.T, rule string) {
+	if s.needsRun {
+		return
+	}
 	t.Run(rule, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			if err := s.play(s.open(t), rule); (err == nil) != (s.fails == "") || !strings.Contains(fmt.Sprint(err), s.fails) {

@@ -39,7 +39,7 @@ var pageCommands = []struct{ name, args string }{
 	{"wait group", "readers --topic orders --timeout 1s"}, {"wait idle", "--timeout 1s"},
 	{"demo run", "payments"}, {"monitor", ""},
 	{"fault add", "drop api=Produce"}, {"fault list", ""}, {"fault hits", ""}, {"fault next", "1"}, {"fault remove", "1"},
-	{"fault clear", ""}, {"clock", "+1h"}, {"clear", ""}, {"reset", ""},
+	{"fault end", "1"}, {"fault clear", ""}, {"run", ""}, {"clock", "+1h"}, {"clear", ""}, {"reset", ""},
 }
 
 // Every oncelog command with the flag --token-file, except those that serve a console page themselves, is listed in pageCommands.
@@ -203,6 +203,9 @@ func runPageCommand(t *testing.T, name, args, address string) (code int, printed
 			t.Fatal(err)
 		}
 		line = append(line, "--token-file", file)
+	}
+	if name == "run" { // its flags end at the program, which it looks for only after it has reached the page
+		line = append(line, "no-such-program")
 	}
 	code = run(ctx, line, strings.NewReader(""), out, out)
 	return code, out.String()

@@ -145,7 +145,7 @@ var failingTests = []struct {
 	name, shows string
 	run         func(*devRun)
 }{
-	{"a wrong assertion", "No cause found", func(*devRun) {}},
+	{"a wrong assertion", "During this test:", func(*devRun) {}},
 	{"a record that is not read", "1 record, written by the test", func(r *devRun) { r.send("orders") }},
 	{"a group that commits too little", "committed offset 1", (*devRun).consumeAndCommit},
 	{"an aborted transaction", "aborted", (*devRun).abort},

@@ -63,6 +63,7 @@ var interruptions = map[string][]interruption{
 	"log dump":             {{args: "orders:0 -b {silent}"}, {args: "{pipe}"}},
 	"monitor":              {{args: "-b {silent}"}, {args: proxyArgs + "{broker}", after: "connect clients", notes: "^connect clients"}},
 	"proxy":                {{args: proxyArgs + "{broker}", after: "Ctrl-C"}},
+	"run":                  {{args: "-b {silent} sleep 600"}},
 	"serve":                {{args: serveArgs, after: "Ready"}, {args: serveArgs + "--config {pipe}", closes: true}},
 	"topic add-partitions": {{args: "orders --to 2 -b {silent}"}},
 	"topic trim":           {{args: "orders --before 1 -b {silent}"}},

@@ -87,7 +87,7 @@ func TestATransactionStaysOpenWhileTheNextInstanceStarts(t *testing.T) {
 	s := settingsOf(t, "idle") // it never connects
 	s.Quiet = time.Millisecond
 	session := open(Options{Settings: s, Store: verdict.Store{Dir: t.TempDir()}}, "try")
-	defer session.guard.close()
+	defer session.guard.Close()
 	run := session.laterTrial(t.TempDir())
 	check := func(err error) {
 		t.Helper()

@@ -74,7 +74,7 @@ class RoundsTest {
             assertTrue(checked.size() > 3 || n == 0);
         };
         var failure = assertThrows(AssertionFailedError.class, () -> kafka.eachFault(this::send, check, SKIPS));
-        assertEquals(List.of(0, 1, 1, 1), checked);
+        assertEquals(List.of(0, 1, 1, 1, 1), checked); // A check that has passed late follows one more wait.
         assertContains(failure, "no fault was caused");
         assertNull(failure.getCause());
     }
