@@ -333,7 +333,7 @@ func TestAShutdownReachesAFastProgramAtWork(t *testing.T) {
 func withBacklog(t *testing.T, program string, harm judge.Wrong, other ...plan.Failure) (*session, *schedule) {
 	t.Helper()
 	s := open(Options{Store: verdict.Store{Dir: t.TempDir()}, Settings: settingsOf(t, program)}, "try")
-	t.Cleanup(s.guard.close)
+	t.Cleanup(s.guard.Close)
 	if err := s.learn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
