@@ -71,7 +71,7 @@ describe('a service', { concurrency: true }, () => {
       if (n === 2) assert.match(await rules(), /api=/)
       return n < 2
     }), { name: 'TypeError', message: /returned false/ })
-    assert.deepEqual(checked, [0, 0, 1, 2])
+    assert.deepEqual(checked, [0, 0, 0, 1, 2]) // a check that has passed late follows one more wait
     assert.doesNotMatch(await rules(), /api=/)
   })
 })
