@@ -173,6 +173,7 @@ func TestCompactionKeepsTheCommittedView(t *testing.T) {
 				t.Fatal(err)
 			}
 			result := mustCompact(t, l, w.now)
+			checkInvariants(t, l)
 			if diff := cmp.Diff(before, committedView(t, l)); diff != "" {
 				t.Fatalf("seed %d round %d (-before +after):\n%s", seed, round, diff)
 			}

@@ -119,6 +119,7 @@ func filmWorkload(t *testing.T) (crashes []crash) {
 			t.Fatalf("%s: %v", step, err)
 		}
 		r.log.tasks.Wait()
+		checkInvariants(t, r.log)
 		pictures = append(pictures, r.picture(t, pictures[len(pictures)-1], s))
 	}
 	r.fs.Film(0, nil)
@@ -171,6 +172,7 @@ func (c crash) run(t *testing.T) (recovery []*vfs.Mem) {
 // or, if only the process died, all that were written.
 func (c crash) judge(t *testing.T, l *Log) {
 	t.Helper()
+	checkInvariants(t, l)
 	p := c.before
 	if b := l.Boundary(); b.Index != p.boundary.Index || l.StartOffset() != p.start || !slices.Equal(cleanOf(t, l), p.clean) {
 		p = c.after

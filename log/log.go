@@ -18,11 +18,11 @@
 // Reading:
 //
 //	view.go               a consistent view of offsets, records and aborted transactions
-//	read.go               reads batches by offset
+//	read.go               reads batches by offset; scanner.go reads them from one file
 //	missing.go            reports files that another program has deleted
 //	times.go              looks up offsets by timestamp
 //	aborted.go            the aborted transactions that a consumer must skip
-//	segment.go            segments, and the immutable view that readers load
+//	segment.go            the parts of a log, its segments, and their invariants; read it first
 //
 // Deleting:
 //

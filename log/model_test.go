@@ -236,6 +236,7 @@ func (m *logModel) Crash(t *rapid.T) {
 // producer, epoch, transaction and applied state.
 func (m *logModel) Check(t *rapid.T) {
 	l := m.log
+	checkInvariants(t, l)
 	if got, want := l.LastIndex(), uint64(len(m.entries)); got != want {
 		t.Fatalf("last index %d, want %d", got, want)
 	}

@@ -13,6 +13,22 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
+// This file holds the producer state: what a partition remembers about each idempotent or transactional producer.
+//
+// Such a producer has an id and an epoch. A higher epoch fences the lower ones, which means that their batches are
+// rejected. Within an epoch, the producer numbers its records for each partition from 0, and these sequence numbers
+// show whether a batch is the next one or a retry. A transaction is open in a partition from its first batch there
+// until its marker, the control batch with which the transaction coordinator commits or aborts it.
+//
+// Deciding and changing are separate steps:
+//
+//   - Only the leader calls check and checkMarker, before it appends. They change nothing.
+//   - Each replica calls apply for each entry that it stores, in log order, with the entry's Row, which repeats the
+//     batch's header. apply rejects nothing. So a follower that becomes the leader already has the state.
+//
+// The state follows the stored entries, including those that Raft has not committed yet. After a truncation or a
+// restart, it is rebuilt from a snapshot file and the rows after it.
+
 // windowSize is the number of batches per producer that are remembered to detect duplicates. A client has at most five
 // in flight. Source: KIP-98.
 const windowSize = 5
@@ -28,10 +44,11 @@ type ProduceInfo struct {
 	// Coordinator marks a batch that a coordinator wrote for a client: it has a
 	// producer epoch but no sequence.
 	Coordinator bool
-	// TV2 marks a transactional batch of Produce 12 or newer (KIP-890).
+	// TV2 marks a transactional batch of Produce 12 or newer. These use version 2 of the transaction protocol (KIP-890),
+	// in which each transaction has its own epoch.
 	TV2 bool
-	// Verifying is set while a transaction verification is pending. LowestSequence is then the lowest first sequence of
-	// the requests that started it (KAFKA-14884); otherwise it is ignored.
+	// Verifying is set while the leader verifies with the coordinator that the partition is in the producer's transaction.
+	// LowestSequence is then the lowest first sequence of the batches that wait for that (KAFKA-14884); otherwise it is ignored.
 	Verifying      bool
 	LowestSequence int32
 }
@@ -41,7 +58,7 @@ type CheckResult struct {
 	// Duplicate means that the batch must not be stored. The response carries the offsets of the original, once the
 	// original satisfies this request's acks.
 	Duplicate  bool
-	Pending    bool // the original is in this round and not stored yet
+	Pending    bool // the original is accepted, but not stored yet; see TentativeProducers
 	BaseOffset int64
 	LastOffset int64
 	AppendTime int64 // the original's maximum timestamp, in ms
@@ -74,13 +91,27 @@ type batchRange struct {
 }
 
 // A producer is the state of one producer id on one partition. It is a value, so a copy can be changed tentatively and discarded.
+//
+// Invariants:
+//
+//   - epoch is the highest epoch of the batches and markers that were applied, so it never falls.
+//   - window[:count] holds the newest batches that have sequence numbers, oldest first, and at most five. A higher epoch
+//     empties it. A marker of the same epoch does not, because the sequence numbers then continue in the next transaction.
+//   - Each batch in the window begins with the sequence number after that of the previous one's last record, and all are
+//     of the current epoch, because check has accepted no other. So a retry of one of them is recognized and not stored
+//     again, and a retry of an older batch is rejected.
+//   - txnFirstOffset is the offset of the first transactional batch since the last marker. So a producer has at most one
+//     open transaction here, and only a marker ends it; a higher epoch alone does not.
+//
+// A producer that has expired is unknown again, and check accepts any epoch from it, and mostly any sequence number. A
+// replica that still remembers the producer applies that batch too, so its window can then break the third invariant.
 type producer struct {
 	id               int64
 	epoch            int16 // noEpoch if the producer is unknown
 	coordinatorEpoch int32 // of the last marker; -1 if there is none
 	txnFirstOffset   int64 // noOffset if no transaction is open
 	lastTimestamp    int64 // ms, of the last batch or marker
-	count            int   // number of batches in window, which is ordered oldest first
+	count            int   // number of batches in window
 	window           [windowSize]batchRange
 	lastAppend       time.Time // when it last appended here, by this replica's clock; never compared between replicas
 }
@@ -288,15 +319,22 @@ type completedTxn struct {
 // openTxn identifies an open transaction by its first offset and its producer.
 type openTxn struct{ firstOffset, producerID int64 }
 
-// producers is the producer state of one partition. Except for producer.lastAppend, it is a function of the rows stored so far.
+// producers is the producer state of one partition. It has no lock of its own; Log.mu guards it.
 //
-// It has no lock of its own; Log.mu guards it.
+// Invariants:
+//
+//   - open has exactly one element for each producer in byID that has an open transaction, and is sorted by first
+//     offset. Such a producer never expires.
+//   - completed is sorted by marker offset. It has each ended transaction whose marker is not known to be below the high
+//     watermark, the offset up to which Raft has committed the log, and it may have older ones. A new leader can still
+//     remove such a marker, so the transaction must stay hidden like an open one.
+//   - Together, these lists thus have each transaction whose outcome is not final. The last stable offset, up to which
+//     read_committed consumers read, is the lowest first offset among those, and at most the high watermark.
+//   - Replicas with the same entries have the same open transactions. They can differ in which producers have expired,
+//     since each uses its own clock, and in the older elements of completed.
 type producers struct {
-	byID map[int64]producer
-	// open is sorted by first offset.
-	open []openTxn
-	// completed is sorted by marker offset. It holds transactions whose markers may be
-	// above the high watermark: they still bound the last stable offset.
+	byID      map[int64]producer
+	open      []openTxn
 	completed []completedTxn
 }
 

@@ -2,36 +2,67 @@ package log
 
 import (
 	"fmt"
-	"io"
+	"math"
 	"slices"
 	"sort"
-	"sync"
 	"sync/atomic"
-
-	"github.com/oncelog/oncelog/log/vfs"
-	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A segment is one file of batches together with its index and sidecar files. A published segment is immutable; every
-// append makes a new copy of the active one.
+// A log is both a Kafka log and a Raft log, so it has two kinds of numbers. Each record has an offset, and each Raft
+// entry has an index. An entry is either one batch of records, or something without offsets, such as a change of the
+// members. The log is stored in segments, which form three parts:
+//
+//	                     boundary                                  log end
+//	+-------+-------+-------+----------+----------+----------+--------+
+//	| clean | clean | clean |  sealed  |  sealed  |  sealed  | active |
+//	+-------+-------+-------+----------+----------+----------+--------+
+//	|<--- clean prefix ---->|<-------------- Raft part -------------->|
+//
+//   - The active segment is the newest one, and the only one that appends extend.
+//   - A sealed segment is a former active one. Its seal is a file with the sizes and checksums of its other files.
+//   - The clean prefix consists of the segments that compaction has written. It is empty in most topics.
+//
+// In the Raft part, each entry has a row: a record of fixed size in the segment's .raft file, which maps the entry's
+// index to its term, its offsets and its position in the .log file. The clean prefix has no rows, so Raft cannot read
+// its entries. The boundary is the newest entry whose row compaction or retention has removed.
+//
+// docs/internals/format/log.md describes the files.
+
+// A segment describes one .log file of batches, and the files that index it.
+//
+// Invariants:
+//
+//   - A segment never changes once a view contains it, apart from the caches behind its pointers. So readers need no
+//     lock. An append changes a copy of the active segment, and only adds elements to the ends of its slices.
+//   - The first size bytes of the .log file are whole batches, in the order of their offsets, which lie in [base, next).
+//     Readers must not read beyond size, where an append may be writing.
+//   - In the Raft part, the batches cover [base, next) without gaps, and there is one row for each index from firstIndex
+//     to lastIndex(). A sealed segment has at least one batch, so no two segments have the same base and file name.
+//   - In the clean prefix, rows is 0, and offsets can be missing, because compaction has removed their records.
+//   - The last offset of each batch minus base fits in an int32, which is how the indexes store it.
+//   - The active segment has its indexes in memory, and no seal. Any other segment has them in files, and has a seal.
 type segment struct {
-	files *segmentFiles
-	base  int64 // offset of the first batch ever stored in it
-	next  int64 // base offset of the next segment, or the log end
-	size  int64 // bytes of batches
-	clean bool  // part of the clean prefix, and so without rows
+	files  *segmentFiles
+	base   int64 // the first offset of its range; the files are named after it
+	next   int64 // the offset after its range
+	size   int64 // bytes of batches
+	clean  bool  // it is in the clean prefix
+	active bool  // it is the active segment
 
-	firstIndex uint64
-	rows       int
+	firstIndex uint64 // Raft index of its first row
+	rows       int    // number of rows
 
-	sparseIndex              // index and times are set only in the active segment; a sealed one has them in its files
-	aborted     []AbortedTxn // likewise, the future contents of .txnindex
-	abortedTxns *abortedList // cached transaction index of a sealed segment
-	sums        *sums        // set in a sealed segment
-	active      bool
+	// The indexes of the active segment. Other segments keep only the largest timestamp of sparseIndex.
+	sparseIndex              // finds the position of an offset, and the offset of a timestamp
+	aborted     []AbortedTxn // the transactions whose abort marker is in this segment
+
+	sums        *sums        // the seal; nil in the active segment
+	abortedTxns *abortedList // caches the file that has replaced aborted
 	hints       *hints
 
-	headCount int64 // number of heads, while a segment of the clean prefix is written
+	// headCount is the number of batches that compaction has written to the segment; it is not restored when the log is
+	// opened. For each of them, the .heads file repeats the header fields that the batch's checksum does not cover.
+	headCount int64
 }
 
 // emptySegment returns a segment without batches that begins at offset base and has its files in dir. It creates no files.
@@ -52,10 +83,11 @@ func (s *segment) lastIndex() uint64 { return s.firstIndex + uint64(s.rows) - 1 
 // abortedList caches the aborted transactions of a sealed segment, if they are few.
 type abortedList struct{ atomic.Pointer[[]AbortedTxn] }
 
-// hints caches the positions at which recent reads ended, so that a sequential reader needs no index lookup. The
-// relative offset and the position each fit in 32 bits, because segments are smaller than 2 GiB.
+// hints caches the positions at which recent reads ended, so that a sequential reader needs no index lookup. Each slot
+// holds an offset, relative to the segment's base, in its upper 32 bits, and that offset's position in the lower ones.
 type hints [8]atomic.Uint64
 
+// slot returns the slot of a relative offset, which the upper three bits of a multiplicative hash select.
 func (h *hints) slot(relative uint32) *atomic.Uint64 { return &h[relative*2654435769>>29] }
 
 func (h *hints) store(relative, position int64) {
@@ -67,15 +99,32 @@ func (h *hints) load(relative int64) (position int64, ok bool) {
 	return int64(hint & (1<<32 - 1)), hint != 0 && int64(hint>>32) == relative
 }
 
-// A view is the immutable state of the log that readers see. Every change replaces it.
+// A view is the list of the log's segments at one moment. It never changes: the writer first writes the files, and then
+// stores a new view in Log.view. A view keeps no file open, so retention, compaction or a truncation can remove the
+// files of an older view; Log.retryRead then repeats the read with the current one.
+//
+// Invariants:
+//
+//   - The segments of clean, sealed and active, in this order, cover one range of offsets: each one's base is the
+//     previous one's next. So find can use a binary search, and active.next is the log end.
+//   - The segments of the Raft part likewise cover one range of indexes. The first of them begins directly after the
+//     boundary, with the index boundary.Index+1 and the offset boundary.NextOffset.
+//   - All entries up to the boundary are committed. A truncation removes only later ones.
+//   - start <= the log end. Records below start are deleted, even if a segment still has them. If start is below the
+//     first segment's base, compaction has removed all records between them.
+//
+// The last invariant has two exceptions. While installing is set, the records before the boundary are missing. And
+// after a power failure, start may be above the log end, until Open has repaired that and returns the log.
 type view struct {
-	clean, sealed []*segment // sorted by offset; all of clean precede all of sealed
+	clean, sealed []*segment
 	active        segment
 	boundary      *Boundary
-	start         int64
-	lastTerm      uint64
-	epochs        epochs
-	installing    bool // a snapshot's clean prefix belongs to the log, and is not in clean yet
+	start         int64  // the log start offset
+	lastTerm      uint64 // term of the entry at lastIndex(), which is the boundary if there are no rows
+	epochs        epochs // the offset at which each leader epoch begins
+	// installing means that the log is being replaced by a snapshot from the leader, whose clean prefix is not in clean
+	// yet. Reads wait for it.
+	installing bool
 }
 
 func (v *view) end() int64        { return v.active.next }
@@ -130,110 +179,38 @@ func (v *view) holder(index uint64) *segment {
 	return &v.active
 }
 
-// A scanner reads batch headers or complete batches from one file through a buffer.
-type scanner struct {
-	file vfs.File
-	end  int64 // reads stop at this position
-	buf  []byte
-	at   int64 // file position of held[0]
-	held []byte
-}
-
-// scanChunk is the default size of a scanner's buffer.
-const scanChunk = 16 << 10
-
-var scanners = sync.Pool{New: func() any { return &scanner{buf: make([]byte, scanChunk)} }}
-
-func newScanner(file vfs.File, end int64) *scanner {
-	s := scanners.Get().(*scanner)
-	s.file = file
-	s.end = end
-	s.held = nil
-	return s
-}
-
-// free returns the scanner to the pool. Slices that it returned become invalid.
-func (s *scanner) free() {
-	s.file, s.held = nil, nil
-	if cap(s.buf) <= 1<<20 {
-		scanners.Put(s)
-	}
-}
-
-// bytes returns n bytes of the file, starting at position. They are valid until the next call.
-func (s *scanner) bytes(position int64, n int) ([]byte, error) {
-	if position < s.at || position+int64(n) > s.at+int64(len(s.held)) {
-		if n > len(s.buf) {
-			s.buf = make([]byte, n)
-		}
-		want := min(int64(len(s.buf)), s.end-position)
-		if want < int64(n) {
-			return nil, io.ErrUnexpectedEOF
-		}
-		got, err := s.file.ReadAt(s.buf[:want], position)
-		if got < n {
-			return nil, shortReadError(err)
-		}
-		s.at, s.held = position, s.buf[:got]
-	}
-	from := position - s.at
-	return s.held[from : from+int64(n)], nil
-}
-
-// header returns the header of the batch at position. Only methods that read header fields may be called on the result.
-//
-// Errors: io.ErrUnexpectedEOF at the end, ErrCorrupt.
-func (s *scanner) header(position int64) (record.Batch, error) {
-	b, err := s.bytes(position, record.HeaderSize)
-	if err != nil {
-		return nil, err
-	}
-	batch := record.Batch(b)
-	if batch.Magic() != 2 || batch.Size() < record.HeaderSize || batch.LastOffsetDelta() < 0 {
-		return nil, fmt.Errorf("no batch at position %d: %w", position, ErrCorrupt)
-	}
-	return batch, nil
-}
-
-// batch returns the complete batch at position. It is valid until the next call.
-//
-// Errors: the same as for header.
-func (s *scanner) batch(position int64) (record.Batch, error) {
-	header, err := s.header(position)
-	if err != nil {
-		return nil, err
-	}
-	if int64(header.Size()) > s.end-position {
-		return nil, io.ErrUnexpectedEOF
-	}
-	b, err := s.bytes(position, header.Size())
-	return record.Batch(b), err
-}
-
 // floorOffset looks offset up in the segment's offset index. It returns the position of a batch at or before the one
 // that contains offset, and the last offset of that batch. If no index entry applies, it returns 0, -1: the start of
 // the segment.
 func (l *Log) floorOffset(s *segment, scratch []byte, offset int64) (position, last int64, err error) {
-	relative, e := int32(min(offset-s.base, 1<<31-1)), indexEntry{offset: -1}
-	if s.active {
-		e = floorEntry(s.index, relative)
-	} else if usable, err := l.hasValidIndexes(s); err != nil {
+	e, err := l.floorIndexEntry(s, scratch, int32(min(offset-s.base, math.MaxInt32)))
+	if err != nil {
 		return 0, -1, err
-	} else if usable {
-		file, err := l.handles.acquire(s.files.index)
-		if err != nil {
-			return 0, -1, err
-		}
-		defer l.handles.release(file)
-		if scratch == nil { // most callers are in the active segment, and need none
-			scratch = make([]byte, indexEntrySize)
-		}
-		if e, err = floorEntryFile(file, scratch, relative); err != nil {
-			return 0, -1, err
-		}
 	}
 	if e.offset < 0 {
 		return 0, -1, nil
 	}
 	return int64(e.position), s.base + int64(e.offset), nil
+}
+
+// floorIndexEntry returns the last entry of the segment's offset index at or before an offset that is relative to its
+// base. The result has the offset -1 if there is none, or the index file is damaged. scratch is a buffer, or nil.
+func (l *Log) floorIndexEntry(s *segment, scratch []byte, relative int32) (indexEntry, error) {
+	if s.active {
+		return floorEntry(s.index, relative), nil
+	}
+	none := indexEntry{offset: -1}
+	usable, err := l.hasValidIndexes(s)
+	if err != nil || !usable {
+		return none, err
+	}
+	file, err := l.handles.acquire(s.files.index)
+	if err != nil {
+		return none, err
+	}
+	defer l.handles.release(file)
+	if scratch == nil { // most callers are in the active segment, and need none
+		scratch = make([]byte, indexEntrySize)
+	}
+	return floorEntryFile(file, scratch, relative)
 }

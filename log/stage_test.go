@@ -78,6 +78,7 @@ func TestCompactedLogIsInstalled(t *testing.T) {
 		_ = l.Close() // the machine may have crashed
 		fs.Crash(vfs.Lost, uint64(n))
 		l = mustOpen(t, fs, compactConfig)
+		checkInvariants(t, l)
 		if _, err := fs.Stat(filepath.Join(l.dir, installDir)); err == nil {
 			t.Fatalf("crash at change %d: staged files are left", n)
 		}

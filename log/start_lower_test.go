@@ -59,6 +59,7 @@ func eachRepair(t *testing.T, disk *vfs.Mem, only bool, check func(t *testing.T,
 				t.Error(err)
 			}
 		})
+		checkInvariants(t, l)
 		return l
 	}
 	var moments []*vfs.Mem

@@ -10,13 +10,22 @@ import (
 // A View is a consistent state of the log at one moment. Its offsets, leader epochs, records and aborted transactions
 // agree with each other, even if the log is concurrently deleted from, compacted or truncated.
 //
+// Invariants:
+//
+//   - StartOffset <= LastStableOffset <= HighWatermark <= EndOffset. The records below the high watermark are committed
+//     in the sense of Raft, so no truncation removes them.
+//   - If a record between the start and the last stable offset belongs to a transaction, the marker that commits or
+//     aborts this transaction is in the View, and is committed by Raft. So ReadCommitted finds each aborted transaction
+//     among the records that it returns. This holds because the segments and the open transactions are taken together,
+//     under Log.mu.
+//
 // A View keeps no file open and need not be released. If records were removed since it was taken, a read first updates
 // the whole View to the current state, so get the offsets that accompany the records after the read. A View is not safe
 // for concurrent use.
 type View struct {
 	log           *Log
-	v             *view
-	removals      uint64
+	v             *view  // the segments
+	removals      uint64 // Log.removals, read before v; if it has risen, files of v may be gone
 	lastStable    int64
 	highWatermark int64
 }
