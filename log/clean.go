@@ -256,6 +256,9 @@ func (c *compaction) writeBatch(b record.Batch, ended *AbortedTxn) error {
 		}
 	}
 	if c.out == nil {
+		if b.LastOffset()-c.begin > math.MaxInt32 { // more offsets were removed before the first batch than an index can span
+			c.begin = b.BaseOffset()
+		}
 		if err := c.openOutput(); err != nil {
 			return err
 		}
