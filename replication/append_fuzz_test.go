@@ -82,6 +82,7 @@ type fuzz struct {
 	ctx  context.Context // canceled when the nemesis ends
 	over chan struct{}   // closed when a stuck producer must give up
 
+	faulty bool        // a proposal tracker is broken on purpose
 	logged lastLines   // the nodes' log output
 	ambush atomic.Bool // if set, an election starts just before the next proposal is stored
 
@@ -136,6 +137,17 @@ func (f *fuzz) violation(format string, args ...any) {
 	defer f.mu.Unlock()
 	if len(f.violations) < 10 {
 		f.violations = append(f.violations, fmt.Sprintf(format, args...))
+	}
+}
+
+// checkInvariants records a violation if p breaks an invariant. It skips runs with a faulty tracker, which must show
+// that the fuzzer finds the damage in the logs.
+func (f *fuzz) checkInvariants(p *Partition) {
+	if f.faulty {
+		return
+	}
+	if err := brokenInvariants(p); err != nil {
+		f.violation("node %d: broken invariant: %v", p.node.cfg.NodeID, err)
 	}
 }
 
@@ -316,8 +328,8 @@ func raftStacks() string {
 	return strings.Join(found, "\n\n")
 }
 
-// watch checks the replica on node id until ctx is done, and records a violation if its high watermark falls, its last
-// stable offset exceeds the high watermark, or the batches below it change.
+// watch checks the replica on node id until ctx is done, and records a violation if it breaks an invariant, its high
+// watermark falls, or the batches below that change.
 func (f *fuzz) watch(ctx context.Context, id int32) {
 	var last *Partition
 	var hw, from int64
@@ -341,9 +353,7 @@ func (f *fuzz) watch(ctx context.Context, id int32) {
 		if now < hw {
 			f.violation("node %d: high watermark fell from %d to %d", id, hw, now)
 		}
-		if lso := p.LastStableOffset(); lso > now && p.HighWatermark() == now {
-			f.violation("node %d: last stable offset %d above high watermark %d", id, lso, now)
-		}
+		f.checkInvariants(p)
 		hw = now
 		if l.Ready {
 			f.mu.Lock()

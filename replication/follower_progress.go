@@ -7,19 +7,46 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A followerProgress is the leader's record of a follower's state, derived from its responses, like Progress in etcd/raft.
+// A followerProgress is the leader's record of one follower, like Progress in etcd/raft. It is derived from the
+// follower's responses to appends, which are Raft's AppendEntries requests.
+//
+// hashicorp/raft keeps its own record, and does not expose it. That one decides which entries are sent and committed.
+// This one decides what Kafka needs beyond that: which followers are in sync, whether min.insync.replicas hold an
+// entry, and whether the leader may still serve. So an error here commits nothing, but can acknowledge a write early.
+//
+// A record lasts until it is reset, which happens in three cases:
+//
+//   - This replica is elected (resetFollowers). After it has stepped down, the records stay, but are out of date.
+//   - The follower is added to the group (addFollower), perhaps with an empty log.
+//   - The follower reports that it is forgetful, which means that it may have lost entries that it had confirmed, as
+//     after a power failure (resetForgetfulFollower). It then rejects appends until it has learned the current term.
+//
+// Invariants, while this replica leads:
+//
+//   - Only responses to requests that were sent since the last reset count. An older one could confirm entries that the
+//     follower no longer has, or that another leader has replaced.
+//   - The follower has confirmed that its log equals the leader's up to match, so match <= the leader's last index.
+//     Responses can arrive out of order, so match only rises between two resets.
+//   - commitSent <= match, because a follower commits only entries that it is known to hold. commitSent falls to 0
+//     whenever the follower may have forgotten its commit index, so that the leader sends that again.
+//   - confirmed <= contact and caughtUp <= contact, and none of the three falls between two resets. confirmed is the time
+//     of a request, not of its response: the follower accepted this leader at some moment after that, but may have voted
+//     for another before the response arrived.
+//   - If waiting is set, no response has counted since the reset, so match is 0.
+//
+// The records are values in groupTransport.followers, which groupTransport.mu guards.
 type followerProgress struct {
-	joined     time.Time // when it became a member; responses to older requests are ignored
+	joined     time.Time // when the follower's record alone was last reset; zero if that has not happened in this term
 	match      uint64    // last index known to match the leader's log
 	rejoinAt   uint64    // commit index when its node last connected; it is out of sync while match is lower
-	commitSent uint64    // highest commit index that it has received
-	mismatches int       // appends that it has rejected since it last accepted one
-	failed     bool      // the last append to it got no response
+	commitSent uint64    // highest commit index that it is known to have received
+	mismatches int       // appends that it has rejected since it last accepted one, not counting heartbeats
+	failed     bool      // the last append to it ended with an error instead of a response
 	waiting    bool      // it is forgetful and rejects appends
 	contact    time.Time // time of its last response
 	confirmed  time.Time // send time of the newest append to which it responded in this leader's term
 	leaderEnd  uint64    // the leader's last index at the time of contact
-	caughtUp   time.Time // when it last held the leader's whole log
+	caughtUp   time.Time // the last time of contact at which the leader had no entries beyond match
 }
 
 // recordAppendResult updates the progress of follower id with the outcome of an AppendEntries request that was sent at
@@ -30,15 +57,19 @@ func (t *groupTransport) recordAppendResult(
 ) {
 	if err == nil {
 		t.recordAppendResponse(id, args, resp, sent)
-	} else if node, ok := nodeOf(id); ok {
-		t.mu.Lock()
-		if p, known := t.followers[node]; known {
-			p.failed = true
-			t.followers[node] = p
-		}
-		t.mu.Unlock()
-		t.resendCommitIndex(node)
+		return
 	}
+	node, ok := nodeOf(id)
+	if !ok {
+		return
+	}
+	t.mu.Lock()
+	if p, known := t.followers[node]; known {
+		p.failed = true
+		t.followers[node] = p
+	}
+	t.mu.Unlock()
+	t.resendCommitIndex(node)
 }
 
 // recordAppendResponse updates the progress of follower id from its response to an AppendEntries request that was sent
@@ -95,8 +126,9 @@ func (t *groupTransport) recordAppendResponse(
 		t.onProgress()
 		t.sendCommitsForReaders(args.Term)
 	}
-	// Its entries were still in flight when the others committed them.
-	if commit := t.committed.Load(); t.prompt && before < commit && p.match >= commit && p.commitSent < commit && t.background.begin() {
+	commit := t.committed.Load()
+	missedCommit := before < commit && p.match >= commit && p.commitSent < commit // its entries were in flight when the others committed them
+	if t.prompt && missedCommit && t.background.begin() {
 		go func() {
 			defer t.background.done()
 			t.sendCommitIndexTo(node, args.Term, commit, p.match, func(bool) {})
@@ -129,7 +161,7 @@ func raise(number *atomic.Uint64, to uint64) bool {
 }
 
 // progressOf returns the leader's record of a follower's progress in this term, with its contact times adjusted for
-// idle periods. A follower that holds the whole log is seldom sent an append (see quiesce). Until an append to it
+// idle periods. A follower that holds the whole log is seldom sent an append (see quiesce.go). Until an append to it
 // fails, any recent contact with its node therefore counts as a response of the follower.
 func (t *groupTransport) progressOf(node int32) followerProgress {
 	p := t.reportedProgress(node)

@@ -11,6 +11,7 @@ import (
 // proposals to queue up. A sole voter appends without Raft, except in one of viaRaftEvery runs. faulty, if not nil,
 // substitutes a deliberately broken proposal tracker.
 func (f *fuzz) temper(faulty func(*proposer) proposalTracker) {
+	f.faulty = faulty != nil
 	f.delay.Store(int64(f.intn(2) * f.intn(2000)))
 	slow := f.intn(2) == 0
 	f.cfg.faultyTracker = func(o *proposer) proposalTracker {
@@ -49,7 +50,9 @@ func (l slowTracker) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	if ambushed {
 		l.f.campaign(l.o.p.node.cfg.NodeID)
 	}
-	return l.proposalTracker.claimProposal(term, ticket, storeTerm)
+	q := l.proposalTracker.claimProposal(term, ticket, storeTerm)
+	l.f.checkInvariants(l.o.p)
+	return q
 }
 
 // In one of badDisksEvery runs, about half of the faults are disk failures.

@@ -10,30 +10,61 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
+// This file holds the leader's side of an append. It solves one problem: a batch must be checked against the producer
+// state of the log before it gets an index, but Raft stores it later, in another goroutine, or not at all. If a batch
+// that was checked earlier were dropped meanwhile, this one would be stored although its check no longer holds.
+//
+// A proposal is one caller's request to append an entry. It passes through these phases, or fails in any of them:
+//
+//	queued -> checking -> proposed -> storing -> stored -> completed
+//
+// A retry of a batch that the log already has skips proposed and storing.
+//
+// One caller at a time, the holder of the append token, takes all queued proposals and checks them. It passes the
+// accepted ones to Raft together, as a round, and gives each a ticket, which is a serial number. Raft hands them to the
+// store, the adapter that writes to the log. The store first claims each proposal by its ticket. If the claim fails,
+// it writes a void entry instead, which takes the index but has no records.
+
 // A round is a sequence of checked proposals that pass through Raft together.
 //
-// The store accepts the tickets of a round in order, and the first one that it cannot accept aborts the round. So the
-// stored part of a round is always a prefix of it.
+// Invariants:
+//
+//   - entries is not empty, and entries[i] has the ticket firstTicket+i.
+//   - The store has claimed exactly the entries whose tickets are below nextTicket. A claim out of order, or in another
+//     term than that of the check, aborts the round: broken is set, and all unclaimed entries fail. So the stored part
+//     of a round is always a prefix of it, and each stored batch follows all batches that it was checked against.
+//   - pending is the number of entries in the phases proposed and storing. The round ends when that is 0.
 type round struct {
-	term        uint64
-	firstTicket uint64 // ticket of entries[0]
-	nextTicket  uint64 // ticket that the store expects next
+	term        uint64 // in which the proposals were checked
+	firstTicket uint64
+	nextTicket  uint64
 	entries     []*proposal
-	duplicates  []*proposal // duplicates of batches in this same round
-	pending     int         // number of entries not yet stored or rejected
+	duplicates  []*proposal // retries whose originals are in entries; they are not stored, and share the originals' fate
+	pending     int
 	broken      bool
 	end         int64 // offset after the last stored batch
 }
 
-// A proposer serializes the appends of one leader, in rounds. It also publishes the leadership and how far the log is committed.
+// A proposer serializes the appends of one replica, in rounds. It also publishes the leadership and how far the log is committed.
 //
-// The append token is the exclusive right to propose entries for the partition.
+// Invariants, whenever mu is free:
 //
-// The caller that holds the append token takes all queued proposals, checks them against the log and the earlier ones
-// of this round, passes them to Raft and waits until each is stored or rejected. The next round starts only then, so a
-// batch is never checked against one that may still fail. The caller that ends a round starts the next one before it
-// returns, so under load a batch costs its caller one wake-up. The token is a flag (tokenHeld), not a lock: its holder
-// does not hold mu.
+//   - Only the holder of the append token checks and proposes. While there is a round, tokenHeld is set, so the next
+//     check begins only when each proposal of that round is stored or has failed. It does not wait for their commit.
+//   - If queue is not empty, the token is held, or a caller waits for it. Each holder calls runRounds in the end, so no
+//     proposal stays queued. After a round, that falls to the caller of its first entry, even if that entry has failed.
+//   - queue, uncommitted and guards are empty unless this replica leads. The end of a leadership fails all proposals
+//     that have not completed, except those that are being checked or written, and their retries. These complete when
+//     that is done.
+//   - Proposals are queued only when the leadership is ready, which means that an entry of its own term is committed.
+//   - Tickets are never reused, and the current round has the newest ones. So a proposal that has failed while it was
+//     still in Raft's queue is never stored, and its caller may reuse the batch's memory.
+//   - A proposal with acks=all succeeds only when its entry is committed, and is held by min.insync.replicas. Until
+//     then, it waits in uncommitted. A retry waits likewise for its original, which a new leader could still remove.
+//   - In the view, lastStable <= highWatermark. Neither falls, unless the disk has lost committed entries (attachGroup).
+//
+// The token is a flag, not a lock: its holder does not hold mu. Callers run the rounds themselves, so that under load a
+// batch costs its caller only one wake-up.
 type proposer struct {
 	p          *Partition
 	checkRound func(*leaderTerm, []*proposal) // checkProposals; tests replace it
@@ -41,22 +72,22 @@ type proposer struct {
 	// mu guards the fields below, up to view, and the rounds, proposals, guards and leader terms that they point to. It is
 	// held only for a few instructions, also by Raft's goroutines.
 	mu       sync.Mutex
-	group    *group      // the current group; notifications from others are ignored
+	group    *group      // the running Raft instance with its log; notifications from replaced ones are ignored
 	lead     *leaderTerm // nil while this replica does not lead
 	refusal  error       // the error that callers get while lead is nil
-	draining bool
+	draining bool        // the partition is about to close, and accepts no more proposals
 	closed   bool
 
-	tokenHeld    bool // a caller holds the append token
-	tokenWaiters int  // number of callers without a proposal that wait for the token
-	queue        []*proposal
-	round        *round
-	lastTicket   uint64      // tickets are never reused, so a command that Raft stores late is recognized
-	uncommitted  []*proposal // stored, waiting for their commit
-	watermark    watermark
-	applied      uint64 // last index that the state machine has seen
-	newestTerm   uint64 // newest term of another replica
-	guards       map[int64]*Guard
+	tokenHeld    bool             // a caller holds the append token
+	tokenWaiters int              // number of callers without a proposal that wait for the token; they go before the queue
+	queue        []*proposal      // in the phase queued
+	round        *round           // nil between rounds
+	lastTicket   uint64           // the newest ticket that was given out
+	uncommitted  []*proposal      // in the phase stored
+	watermark    watermark        // the newest entry known to be committed
+	applied      uint64           // last index that the state machine has seen
+	newestTerm   uint64           // newest term of another replica
+	guards       map[int64]*Guard // by producer id; permits a batch to open a transaction
 
 	idle      wakeup // no proposal is pending
 	tokenFree wakeup // the append token was released
@@ -161,7 +192,8 @@ func (o *proposer) propose(lead *leaderTerm, proposals []*proposal) bool {
 	r.pending = len(r.entries)
 	for _, q := range r.entries {
 		o.lastTicket++
-		q.ticket, q.phase = o.lastTicket, proposed
+		q.ticket = o.lastTicket
+		q.phase = proposed
 	}
 	r.entries[0].startsNextRound = true
 	o.round = r
@@ -185,10 +217,10 @@ func (o *proposer) notLeaderErrorLocked() error {
 	return errNotLeader
 }
 
-// claimProposal returns the proposal for a Raft command's ticket (its serial number) and marks it as being stored. term
+// claimProposal returns the proposal for a Raft command's ticket and marks it as being stored. term
 // is the term in which it was checked, and storeTerm that of the Raft entry. It returns nil for a command that must not
 // be stored: one that was checked in another term, was aborted, or follows a rejected proposal. The store then writes a
-// void row, which has no records and no offsets.
+// void entry.
 func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -206,8 +238,7 @@ func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	return q
 }
 
-// abortRoundLocked marks r, a set of proposals that pass through Raft together, as broken, and fails with err all of
-// them that the store has not begun to write.
+// abortRoundLocked marks r as broken, and fails with err all of its proposals that the store has not claimed.
 func (o *proposer) abortRoundLocked(r *round, err error) {
 	if r.broken {
 		return
@@ -221,7 +252,7 @@ func (o *proposer) abortRoundLocked(r *round, err error) {
 }
 
 // finishStore handles the result err of the store's write of the claimed proposals. It fails them, completes them or
-// lets them wait for their commit, and ends their round (the set proposed together) if none remain. If mark is not nil,
+// lets them wait for their commit, and ends their round if none remain. If mark is not nil,
 // the entries are committed up to it immediately, because this node is the only voter. After an error the store takes the
 // replica offline, which fails the rest of the round.
 func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) {
@@ -335,7 +366,8 @@ func (o *proposer) completeLocked(q *proposal, err error) {
 	if err != nil && q.index == 0 && q.outcome != duplicate && q.outcome != duplicateInRound {
 		err = refusedError{err}
 	}
-	q.phase, q.err = completed, err
+	q.phase = completed
+	q.err = err
 	wakeCaller(q)
 }
 
