@@ -40,6 +40,7 @@ func TestChaos(t *testing.T) {
 				w.markers.release()
 				w.markers.fail(0)
 				time.Sleep(time.Minute)
+				w.checkInvariants()
 				for i := range chaosProducers {
 					if s := w.state(fmt.Sprint("id", i)); !s.isFinished() {
 						t.Errorf("id%d is %v", i, s)

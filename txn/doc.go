@@ -16,7 +16,7 @@
 //
 //	coordinator.go        entry point: Config, InitProducerID, EndTxn; add.go adds partitions
 //	decide.go             pure functions that decide each request; decide_end.go has those for EndTxn
-//	state.go              the states and their allowed transitions
+//	state.go              the states, their allowed transitions and their invariants
 //	partition.go          one partition of __transaction_state: stores each change, and removes expired ids
 //	view.go               the states, built from the records of the log
 //	timeouts.go           aborts transactions that have timed out

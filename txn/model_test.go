@@ -67,6 +67,7 @@ func (m *model) play() {
 	})
 	m.release()
 	m.checkMarkers()
+	m.w.checkInvariants()
 }
 
 // modelled is the client-visible state of one transactional id.

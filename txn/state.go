@@ -9,6 +9,20 @@ import (
 	"time"
 )
 
+// A transactional id is the name under which an application runs its transactions, one after the other. The coordinator
+// maps it to a producer id and an epoch, and accepts requests only with these. Raising the epoch, a bump, fences the
+// producer that had the old one. The participants of a transaction are the partitions that it may write to. It ends in
+// each of them with a marker, a control batch that says commit or abort.
+//
+//	                 +------------------ next transaction -------------------+
+//	                 v                                                       |
+//	Empty ------> Ongoing --+--> PrepareCommit --markers--> CompleteCommit --+
+//	  ^                     +--> PrepareAbort  --markers--> CompleteAbort  --+
+//	  |                                                                      |
+//	  +--------------------------- InitProducerId ---------------------------+
+//
+// validPreviousStates has all transitions.
+
 // A State is the state of a transactional id. Its numbers are those that Kafka stores (class
 // TransactionState).
 type State int8
@@ -113,26 +127,44 @@ func compareParticipants(a, b Participant) int {
 	)
 }
 
-// A Transaction is the state of one transactional id: the fields of Kafka's
-// TransactionMetadata. It is a value; its participants are sorted and are never
-// changed in place.
+// A Transaction is the state of one transactional id: the fields of Kafka's TransactionMetadata. It is never changed in
+// place. A decision returns a new value, which the coordinator appends to __transaction_state, and which takes effect
+// when Raft has committed it. The client gets its response only then, so a new coordinator finds all that was promised.
+//
+// Invariants of the stored states of one id, from its first record until it expires:
+//
+//   - A Prepare state is final: the only next state is the matching Complete state, whatever request, timeout or
+//     failover comes. It is stored before the first marker is sent, so all participants get the same outcome.
+//   - A Complete state is stored only when each participant has committed its marker, or its topic is deleted. So the
+//     next transaction begins after the markers of this one.
+//   - Participants is sorted, and has no duplicates. It only grows in Ongoing, is unchanged in the Prepare state, and is
+//     empty in Empty and the Complete states. So each partition that was added gets a marker.
+//   - The epoch of a producer id rises by one at a time, and never falls. It does not change from the start of a
+//     transaction to the decision on its end. The Prepare state has the next epoch under TV2, and whenever the
+//     coordinator aborts by itself, unless the epoch is already the largest int16. The markers then carry that epoch,
+//     and fence late batches of the transaction.
+//   - The producer id is replaced only when its epochs are exhausted, and the new one begins with epoch 0.
+//     NextProducerID is set only in a Prepare state of TV2 whose epoch is above LastEpoch, because the markers still
+//     need the old id.
+//   - Dead and PrepareEpochFence are never stored as states.
 type Transaction struct {
 	State         State
 	ProducerID    int64
 	ProducerEpoch int16
-	// LastProducerEpoch is the previous epoch if the same producer requested the bump (KIP-360), and NoProducerEpoch if
-	// another producer did.
+	// LastProducerEpoch is the epoch before the last bump. With it, InitProducerId counts as a retry, and gets the current
+	// epoch (KIP-360). It is NoProducerEpoch after a new producer was initialized, and after a fence below TV2.
 	LastProducerEpoch int16
-	// PrevProducerID is the producer id before the last state change.
+	// PrevProducerID is the producer id before the last state change. It lets the coordinator recognize a retry of the
+	// request that has replaced the id.
 	PrevProducerID int64
-	// NextProducerID replaces ProducerID when a Prepare* completes whose epoch
-	// was the last (KIP-890), NoProducerID otherwise.
+	// NextProducerID replaces ProducerID when the Prepare state completes (KIP-890). It is NoProducerID if the id stays.
 	NextProducerID int64
 	Timeout        time.Duration // whole ms (transaction.timeout.ms)
 	Participants   []Participant
-	StartTime      int64 // ms since 1970, -1 before the first transaction
+	StartTime      int64 // of the newest transaction, in ms since 1970; -1 in Empty
 	LastUpdate     int64 // ms since 1970
-	// ClientVersion is the transaction.version of the client that made the last change.
+	// ClientVersion is the protocol, TV0 to TV2, under which the newest partition was added or the newest end was decided.
+	// In a Prepare state, it selects the rules for the markers.
 	ClientVersion int16
 }
 
