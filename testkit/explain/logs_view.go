@@ -56,7 +56,7 @@ func (v *logsView) mark(ctx context.Context, client *kgo.Client, s *snapshot.Sta
 		}
 	}
 	for _, b := range v.books {
-		b.due = b.appended
+		b.expected = b.appended
 	}
 	changed := v.window.read(v.ring, internal, func(e *event.Event) { v.note(e, s.Event) })
 	if changed || !v.settled {
@@ -75,7 +75,7 @@ func (v *logsView) mark(ctx context.Context, client *kgo.Client, s *snapshot.Sta
 
 func (v *logsView) bookOf(id history.PartitionID) *book {
 	if v.books[id] == nil {
-		v.books[id] = &book{doubled: map[int64]*doubled{}}
+		v.books[id] = &book{flagged: map[int64]*flaggedBatch{}}
 	}
 	return v.books[id]
 }
@@ -102,7 +102,7 @@ func (v *logsView) note(e *event.Event, began uint64) {
 		if e.Kind == event.Append && e.LeaderEpoch == b.epoch {
 			b.appended = max(b.appended, e.LastOffset+1)
 			if e.N <= began {
-				b.due = b.appended
+				b.expected = b.appended
 			}
 		}
 	}
@@ -131,7 +131,7 @@ func (v *logsView) audit(ctx context.Context, client *kgo.Client, s *snapshot.St
 		return isOpen(w) && (p == nil || w.LastOffset >= p.LogStartOffset)
 	})
 	for _, b := range v.books {
-		b.open = findings{}
+		b.provisional = findings{}
 	}
 	v.enterWrites(a, staying, isOpen)
 	v.enterCopies(a)
@@ -176,9 +176,9 @@ func (v *logsView) load(ctx context.Context, client *kgo.Client, s *snapshot.Sta
 func (v *logsView) findingsOf(e *history.Event, staying *selection) *findings {
 	b := v.bookOf(e.PartitionID())
 	if staying.has(e) {
-		return &b.open
+		return &b.provisional
 	}
-	return &b.closed
+	return &b.final
 }
 
 // isOneWay reports whether the request of e has acks=0.
@@ -225,18 +225,18 @@ func (v *logsView) enterCopies(a *Audit) {
 			mistaken[one.write]++
 		}
 	}
-	entry := func(e *history.Event) *doubled {
+	entry := func(e *history.Event) *flaggedBatch {
 		b := v.bookOf(e.PartitionID())
-		if b.doubled[e.Offset] == nil {
-			b.doubled[e.Offset] = &doubled{Base: e.Offset, Last: e.LastOffset, epoch: e.LeaderEpoch}
+		if b.flagged[e.Offset] == nil {
+			b.flagged[e.Offset] = &flaggedBatch{Base: e.Offset, Last: e.LastOffset, epoch: e.LeaderEpoch}
 		}
-		return b.doubled[e.Offset]
+		return b.flagged[e.Offset]
 	}
 	for e, found := range copies {
 		entry(e).Copies = found
 	}
 	for e, n := range mistaken {
-		entry(e).mistaken = max(entry(e).mistaken, n)
+		entry(e).falseRetries = max(entry(e).falseRetries, n)
 	}
 }
 
