@@ -44,7 +44,7 @@ func captures(pattern *regexp.Regexp, text string) (found []string) {
 	return found
 }
 
-// wrongCitations returns the functions, names and Go code that a page in docs/concepts cites, but that do not exist.
+// wrongCitations returns the functions, names and Go code that a page two levels below the root cites, but that do not exist.
 // Code must be from a file whose function the page cites. TestLinksLeadSomewhere checks the other files.
 func wrongCitations(page string, names map[string][]string) (wrong []string) {
 	var sources strings.Builder
@@ -82,6 +82,16 @@ func TestCitationsExist(t *testing.T) {
 		for _, wrong := range wrongCitations(page, names) {
 			t.Errorf("%s cites %s, which does not exist", name, wrong)
 		}
+	}
+}
+
+func TestArchitectureCitesFunctionsThatExist(t *testing.T) {
+	page := readFile(t, "docs/internals/ARCHITECTURE.md")
+	if !citedFunction.MatchString(page) {
+		t.Error("the page cites no functions")
+	}
+	for _, wrong := range wrongCitations(page, citableNames(t)) {
+		t.Errorf("the page cites %s, which does not exist", wrong)
 	}
 }
 
