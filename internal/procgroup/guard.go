@@ -1,7 +1,6 @@
 package procgroup
 
 import (
-	"fmt"
 	"io"
 	"os/exec"
 	"sync"
@@ -44,18 +43,6 @@ func StartGuard() *Guard {
 		return nil
 	}
 	return &Guard{stdin: stdin, cmd: cmd, group: group}
-}
-
-func (g *Guard) add(group int)    { g.send("add", group) }
-func (g *Guard) remove(group int) { g.send("remove", group) }
-
-func (g *Guard) send(what string, group int) {
-	if g == nil {
-		return
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	_, _ = fmt.Fprintln(g.stdin, what, group) // fails only if the guard was killed
 }
 
 // Close ends the guard, the shell process that kills leftover programs if oncelog dies, and waits for it. The guarded

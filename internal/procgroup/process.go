@@ -17,7 +17,7 @@ type Process struct {
 	err  error
 }
 
-// Start starts cmd as the leader of a new process group, which g kills if oncelog dies. The command must write
+// Start starts cmd in a new process group, which g kills if oncelog dies. The command must write
 // to files, so that Wait does not block on a pipe that a child holds open.
 func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 	p := &Process{cmd: cmd, done: make(chan struct{})}
@@ -27,19 +27,17 @@ func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		dieWithParent(cmd)
-		group, err := Start(cmd)
+		group, err := g.start(cmd)
 		if err != nil {
 			began <- err
 			return
 		}
 		p.Group = group
-		g.add(cmd.Process.Pid)
 		began <- nil
 		defer close(p.done)
 		_ = cmd.Wait() // the exit status is in ProcessState
 		group.Kill()
-		p.err = group.Release()
-		g.remove(cmd.Process.Pid)
+		p.err = g.release(group)
 	}()
 	if err := <-began; err != nil {
 		return nil, err

@@ -14,7 +14,9 @@ const HasSignals = true
 func Shell(line string) *exec.Cmd { return exec.Command("sh", "-c", line) }
 
 // A Group is a started command and the processes that descend from it. Its methods are safe for concurrent use.
-type Group struct{ id int }
+type Group struct {
+	ids []int // of the process groups that they can be in
+}
 
 // Start starts cmd in a new group. The caller must wait for cmd, and then call Release.
 func Start(cmd *exec.Cmd) (*Group, error) {
@@ -25,7 +27,7 @@ func Start(cmd *exec.Cmd) (*Group, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	return &Group{id: cmd.Process.Pid}, nil
+	return &Group{ids: []int{cmd.Process.Pid}}, nil
 }
 
 // Kill sends SIGKILL to all processes of the group.
@@ -44,5 +46,7 @@ func (g *Group) Resume() { g.signal(syscall.SIGCONT) }
 func (g *Group) Release() error { return nil }
 
 func (g *Group) signal(s syscall.Signal) {
-	_ = syscall.Kill(-g.id, s) // it fails if all processes have exited
+	for _, id := range g.ids {
+		_ = syscall.Kill(-id, s) // it fails if that group has no process
+	}
 }
