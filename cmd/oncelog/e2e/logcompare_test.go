@@ -40,7 +40,7 @@ func replicaDirs(t *testing.T, replicas ...[]string) (dirs []string) {
 // log dump --compare reports which replicas are equal and the first difference, and changes nothing.
 func TestLogDumpCompare(t *testing.T) {
 	equal := replicaDirs(t, []string{"a", "b"}, []string{"a", "b"}, []string{"a"})
-	out, err := command(t, append([]string{"log", "dump", "--verify", "--compare"}, equal...)...).Output()
+	out, err := command(t, append([]string{"log", "dump", "--compare"}, equal...)...).Output()
 	if err != nil || !strings.Contains(string(out), "equal as far as all reach up to offset 1") || !strings.Contains(string(out), "1 partitions, 3 entries") {
 		t.Errorf("equal replicas: %v\n%s", err, out)
 	}

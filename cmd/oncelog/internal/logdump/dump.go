@@ -30,7 +30,6 @@ type dumpFlags struct {
 	deep   bool
 	decode string
 	from   int64
-	verify bool
 	other  bool // --compare
 }
 
@@ -50,7 +49,7 @@ With --compare, compare the replicas of a partition: name the directories of one
 partition, or the data directories of stopped brokers. Replicas must be equal byte for
 byte; where the log is compacted, the newest record of each key must be equal. The
 command works on copies of the directories. Exit code 1: the replicas differ.`,
-		Example: "  oncelog log dump orders:0 --deep\n  oncelog log dump /var/lib/oncelog/0123...-0 --decode transactions\n  oncelog log dump --verify --compare node1/data node2/data node3/data",
+		Example: "  oncelog log dump orders:0 --deep\n  oncelog log dump /var/lib/oncelog/0123...-0 --decode transactions\n  oncelog log dump --compare node1/data node2/data node3/data",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if f.other {
 				return nil
@@ -60,9 +59,6 @@ command works on copies of the directories. Exit code 1: the replicas differ.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.other {
 				return compareDirs(cmd.Context(), a, args)
-			}
-			if f.verify {
-				return cli.Usage("--verify needs --compare; the dump of a single log shows its checksums")
 			}
 			out := bufio.NewWriter(a.Out)
 			d := &dumper{app: a, flags: &f, out: out}
@@ -80,7 +76,6 @@ command works on copies of the directories. Exit code 1: the replicas differ.`,
 	}
 	cmd.Flags().BoolVar(&f.deep, "deep", false, "also show the records of each batch")
 	cmd.Flags().StringVar(&f.decode, "decode", "auto", "auto (by topic name), none, offsets, transactions, shares or metadata")
-	cmd.Flags().BoolVar(&f.verify, "verify", false, "has no effect: --compare always verifies")
 	cmd.Flags().BoolVar(&f.other, "compare", false, "compare replicas: DIR DIR...")
 	cmd.Flags().Int64Var(&f.from, "from", 0, "start at the batch with this offset")
 	return cmd
