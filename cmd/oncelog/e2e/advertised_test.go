@@ -45,3 +45,24 @@ func TestAnAdvertisedAddressThatRespondsIsNotBlamed(t *testing.T) {
 		t.Error(errOut)
 	}
 }
+
+func TestCommandsNameTheMissingBrokersBeforeTheSetting(t *testing.T) {
+	t.Parallel()
+	p := start(t, "dev", "--port", "0", "--console-port", "0", "--brokers", "3", "--processes")
+	first, _, _ := strings.Cut(p.Bootstrap, ",")
+	for _, node := range []string{"2", "3"} {
+		if code, _, errOut := execute(t, "", "cluster", "kill", node, "-b", first); code != cli.ExitOK {
+			t.Fatalf("cluster kill: exit %d, %s", code, errOut)
+		}
+	}
+	for _, command := range []string{"group list", "txn list"} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			code, _, errOut := execute(t, "", strings.Fields(command+" --timeout 2s -b "+first)...)
+			beforeSetting, _, _ := strings.Cut(errOut, "advertised.listeners")
+			if code == cli.ExitOK || !strings.Contains(beforeSetting, "no response from broker 2 and broker 3") {
+				t.Errorf("exit %d: %s", code, errOut)
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,16 +57,26 @@ func (a *App) advertisedHint(ctx context.Context) string {
 	if len(silent) == 0 {
 		return ""
 	}
-	advice := "Set advertised.listeners of the broker to an address that this machine can reach"
-	if len(silent) < brokers {
-		advice = "If that broker is running, set its advertised.listeners to an address that this machine can reach"
+	var ids, addresses []string
+	for _, b := range silent {
+		ids = append(ids, strconv.Itoa(int(b.NodeID)))
+		addresses = append(addresses, addressOf(b))
 	}
-	return fmt.Sprintf("%s responds, but sends clients to %s, where no broker responds. %s",
-		strings.Join(a.Client.Brokers, ","), strings.Join(silent, ","), advice)
+	if len(silent) < brokers { // another one is reached, so these are most likely down
+		return fmt.Sprintf("no response from broker %s (%s). If such a broker is running, set its advertised.listeners "+
+			"to an address that this machine can reach", strings.Join(ids, " and broker "), strings.Join(addresses, ","))
+	}
+	return fmt.Sprintf("%s responds, but sends clients to %s, where no broker responds. "+
+		"Set advertised.listeners of the broker to an address that this machine can reach",
+		strings.Join(a.Client.Brokers, ","), strings.Join(addresses, ","))
 }
 
-// probeAdvertised returns the number of advertised brokers, and the addresses of those that do not respond.
-func (a *App) probeAdvertised(ctx context.Context, client *kgo.Client) (brokers int, silent []string) {
+func addressOf(b kmsg.MetadataResponseBroker) string {
+	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+}
+
+// probeAdvertised returns the number of advertised brokers, and those that do not respond, sorted by their ids.
+func (a *App) probeAdvertised(ctx context.Context, client *kgo.Client) (brokers int, silent []kmsg.MetadataResponseBroker) {
 	send := func(to kmsg.Requestor) (*kmsg.MetadataResponse, error) {
 		ctx, cancel := context.WithTimeout(ctx, min(probeTime, a.Client.Timeout))
 		defer cancel()
@@ -77,19 +88,23 @@ func (a *App) probeAdvertised(ctx context.Context, client *kgo.Client) (brokers 
 	if err != nil {
 		return 0, nil
 	}
-	silent = make([]string, len(cluster.Brokers))
+	slices.SortFunc(cluster.Brokers, func(a, b kmsg.MetadataResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	isSilent := make([]bool, len(cluster.Brokers))
 	var wg sync.WaitGroup
 	for i, b := range cluster.Brokers {
-		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-		if slices.Contains(a.Client.Brokers, address) {
+		if slices.Contains(a.Client.Brokers, addressOf(b)) {
 			continue // the user expects a broker there, so the setting is right
 		}
 		wg.Go(func() {
-			if _, err := send(client.Broker(int(b.NodeID))); isNetworkError(err) || errors.Is(err, context.DeadlineExceeded) {
-				silent[i] = address
-			}
+			_, err := send(client.Broker(int(b.NodeID)))
+			isSilent[i] = isNetworkError(err) || errors.Is(err, context.DeadlineExceeded)
 		})
 	}
 	wg.Wait()
-	return len(cluster.Brokers), slices.DeleteFunc(silent, func(address string) bool { return address == "" })
+	for i, b := range cluster.Brokers {
+		if isSilent[i] {
+			silent = append(silent, b)
+		}
+	}
+	return len(cluster.Brokers), silent
 }
