@@ -73,6 +73,11 @@ func heavyCalls() map[string][]heavyCall {
 		"POST /api/group/offsets": {{"/api/group/offsets", `{"group": "moved", "topics": ["TOPIC"], "to": "@1"}`}},
 		"DELETE /api/topic":       nil, "DELETE /api/topic/records": nil,
 
+		"POST /api/rounds":   {{"/api/rounds", `{"skip": [` + strings.Repeat(`"",`, 340_000) + `""]}`}},
+		"POST /api/services": {{"/api/services", `{"name": "` + strings.Repeat("x", 1_000_000) + `"}`}},
+		"GET /api/services":  nil, "PUT /api/services/{id}": nil, "DELETE /api/services/{id}": nil,
+		"POST /api/rounds/{id}": nil, "DELETE /api/rounds/{id}": nil,
+
 		"GET /api/wait/unread": nil, "GET /api/wait/transaction": nil, "GET /api/wait/hit": nil,
 		"GET /api/clock": nil, "POST /api/clock": nil, "POST /api/records/{end}": nil,
 		"POST /api/records/workers/{worker}/{do}": nil, "GET /api/faults": nil, "POST /api/faults": nil, "GET /api/faults/{id}/hits": nil,
