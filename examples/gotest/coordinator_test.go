@@ -17,7 +17,7 @@ func TestCoordinatorDiesAtCommit(t *testing.T) {
 	ctx := t.Context()
 	cluster := brokertest.StartCluster(t, 3, brokertest.Options{
 		Topics:     []broker.NewTopic{{Name: "receipts", Partitions: 1}},
-		Properties: map[string]string{"broker.session.timeout.ms": "0"}, // by default, the commit waits 9 s, as on Kafka
+		Properties: map[string]string{"broker.session.timeout.ms": "0"}, // by default, the commit waits, as on Kafka
 	})
 	cluster.Fault(t, "kill api=EndTxn txid=billing")
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(cluster.Addresses()...), kgo.Dialer(cluster.Network.Dial),

@@ -201,7 +201,8 @@ func tryShowCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show RUN",
 		Short: "Show what happened in a run",
-		Long: `Show what the program and the brokers did in a run. Run 0 is the one without a failure.
+		Long: `Show what the program and the brokers did in a run. Nothing fails in run 0, from which oncelog
+learns what the program does, or in run 1, which checks that the result repeats.
 
 If the run lost or duplicated a record, it is also written as a web page, which opens in your
 browser: with the logs, the requests, and a bar to go back in time. The page is one file
