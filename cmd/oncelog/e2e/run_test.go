@@ -35,7 +35,8 @@ func startWrapper(t *testing.T, p *process) (w *wrapper, variables string) {
 		t.Fatal(err)
 	}
 	const script = `exec 3>"$0"; sleep 600 & echo "$KAFKA_BOOTSTRAP_SERVERS $OWN $SCHEMA_REGISTRY_URL" >&3; wait`
-	w = &wrapper{cmd: command(t, "run", "-b", p.Bootstrap, "--until-eof", "-o", "json", "--env", "OWN=at={brokers},b", "sh", "-c", script, fifo)}
+	w = &wrapper{cmd: command(t, "run", "-b", p.Bootstrap, "--until-eof", "-o", "json", "--env", "OWN", "sh", "-c", script, fifo)}
+	w.cmd.Env = append(w.cmd.Env, "OWN=at={brokers},b")
 	stdin, inErr := w.cmd.StdinPipe()
 	stdout, outErr := w.cmd.StdoutPipe()
 	if err := errors.Join(inErr, outErr, w.cmd.Start()); err != nil {

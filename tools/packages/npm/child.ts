@@ -19,9 +19,10 @@ export interface Child {
 const awayFromTerminal = { detached: process.platform !== 'win32', windowsHide: true }
 
 /** Starts a command of the program, and passes its standard error to print. */
-export function launch(command: string, flags: string[], print: (text: string) => void): Child {
+export function launch(command: string, flags: string[], print: (text: string) => void, variables: Record<string, string> = {}): Child {
   // In Jest, process.env is a copy, which spawn does not see by default.
-  const child = spawn(program(), [command, '--until-eof', '-o', 'json', ...flags], { ...awayFromTerminal, env: process.env })
+  const env = { ...process.env, ...variables }
+  const child = spawn(program(), [command, '--until-eof', '-o', 'json', ...flags], { ...awayFromTerminal, env })
   const ended = once(child, 'close').then(([code]) => code as number | null)
   child.stderr.setEncoding('utf8').on('data', print)
   const handles = [child, ...child.stdio.filter(stream => stream instanceof Socket)]

@@ -25,10 +25,12 @@ export class Services {
     requireConsole(this.console)
     const { env = {}, cwd = '' } = given.find(one => typeof one === 'object') ?? {}
     const command = given.filter(one => typeof one !== 'object').map(String)
-    const variables = Object.entries(env).map(([name, value]) => `--env=${name}=${String(value)}`)
-    const flags = ['--console', this.console, '--dir', typeof cwd === 'string' ? cwd : fileURLToPath(cwd), ...variables]
+    // The process list must show neither the values nor the console's token, which the command finds by itself.
+    const variables = Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)]))
+    const flags = ['--console', new URL(this.console).origin, '--dir', typeof cwd === 'string' ? cwd : fileURLToPath(cwd)]
+    flags.push(...Object.keys(env).map(name => `--env=${name}`))
     const scope = currentScope()
-    const wrapper = launch('run', [...flags, '--', ...command], text => process.stderr.write(text))
+    const wrapper = launch('run', [...flags, '--', ...command], text => process.stderr.write(text), variables)
     this.running.set(wrapper, scope)
     scope.cleanups.push(() => this.end(other => other === scope))
     const line = await wrapper.firstLine ?? '{"error": "oncelog run has ended without a result: see its standard error"}'

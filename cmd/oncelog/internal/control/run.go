@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,7 @@ service has ended by itself.`,
 		Args: cli.AtLeastOne("PROGRAM"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.command.Args = args
+			f.command.Env = withValues(f.command.Env)
 			return run(cmd.Context(), a, &f)
 		},
 	}
@@ -55,13 +57,26 @@ service has ended by itself.`,
 	flags.SetInterspersed(false)
 	flags.StringVarP(&f.Address, "console", "b", cli.DefaultConsole, "address of the console or of the broker, host:port")
 	f.TokenFlag.On(cmd, "that the console needs beyond its own machine")
-	flags.StringArrayVar(&f.command.Env, "env", nil, "one more variable for the service, NAME=VALUE (repeat)")
+	flags.StringArrayVar(&f.command.Env, "env", nil,
+		"one more variable for the service: NAME=VALUE, or NAME for its present value, which the process list then does not show (repeat)")
 	flags.StringVar(&f.command.Dir, "dir", "", "the directory in which the service runs (default: the present one)")
 	flags.BoolVar(&f.untilEOF, "until-eof", false, "end when standard input ends, as it does when the program that started this one dies")
 	flags.BoolVar(&f.ownSession, "new-session", false, "leave the terminal's process group; for the package for Java, which cannot ask for that")
 	flags.Lookup("new-session").Hidden = true
 	a.FormatFlag(cmd)
 	return cmd
+}
+
+// withValues returns the variables of --env, with the present value for each that is set and has only its name.
+func withValues(variables []string) (all []string) {
+	for _, variable := range variables {
+		value, isSet := os.LookupEnv(variable)
+		if isSet {
+			variable += "=" + value
+		}
+		all = append(all, variable)
+	}
+	return all
 }
 
 // A runLine is the one line that oncelog run -o json prints, so that a test can tell a failed start from a slow one.

@@ -13,13 +13,14 @@ _running: set[subprocess.Popen[bytes]] = set()
 
 
 @contextmanager
-def run(command: list[str]) -> Iterator[subprocess.Popen[bytes]]:
+def run(command: list[str], env: dict[str, str] | None = None) -> Iterator[subprocess.Popen[bytes]]:
     """Run oncelog until the block ends. Ctrl-C in the terminal does not reach it, because a test can handle that."""
+    pipe = subprocess.PIPE
     if sys.platform == "win32":
         group = subprocess.CREATE_NEW_PROCESS_GROUP
-        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, creationflags=group)
+        process = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=env, creationflags=group)
     else:
-        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+        process = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=env, start_new_session=True)
     with process:
         try:
             _running.add(process)

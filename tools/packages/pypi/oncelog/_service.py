@@ -21,12 +21,14 @@ def run(program: Word, console: str, command: Sequence[Word], env: Mapping[str, 
     for word in [*command, *env.values()]:
         if not isinstance(word, str | os.PathLike):
             raise TypeError(f"each word of the command and each value of env must be a string or a path, not {word!r}")
-    flags = [f"--console={console}", f"--dir={os.fspath(cwd or '')}"]
-    flags += [f"--env={name}={os.fspath(value)}" for name, value in env.items()]
+    # The process list must show neither the values nor the console's token, which the command finds by itself.
+    flags = [f"--console={console.partition('?')[0]}", f"--dir={os.fspath(cwd or '')}"]
+    flags += [f"--env={name}" for name in env]
+    variables = os.environ | {name: os.fspath(value) for name, value in env.items()}
     wrapper = [program, "run", "--until-eof", "-o", "json", *flags, "--", *command]
     at_end = _runners.find_cleanup()
     with ExitStack() as starting:
-        process = starting.enter_context(_process.run([os.fspath(word) for word in wrapper]))
+        process = starting.enter_context(_process.run([os.fspath(word) for word in wrapper], variables))
         assert process.stdout
         line = process.stdout.readline()
         if not line:

@@ -32,6 +32,15 @@ def test_a_wait_fails_with_the_exit_code_and_the_output(flags, tmp_path):
     assert "marker" in str(failure.value)
 
 
+def test_the_process_list_shows_no_secret():
+    with oncelog.start("--user", "alice:secret") as kafka:
+        kafka.run("sh", "-c", "ps -ww -o args= -p $PPID; exit 1", env={"PASSWORD": "swordfish"})
+        with pytest.raises(RuntimeError, match="--env=PASSWORD") as failure:
+            kafka.wait_until_idle()
+    assert "swordfish" not in str(failure.value)
+    assert kafka.console.split("token=")[1] not in str(failure.value)
+
+
 def test_a_wrong_command_is_refused(kafka):
     with pytest.raises(RuntimeError, match=r"cannot start the service: .*no-such-program"):
         kafka.run("no-such-program")

@@ -6,7 +6,9 @@ import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -19,10 +21,12 @@ import java.util.stream.Stream;
  */
 public final class Command {
     private final List<String> flags; // of oncelog run
+    private final Map<String, String> variables; // the flags only name them, so that the process list does not show their values
     private final List<String> words;
 
-    private Command(List<String> flags, List<String> words) {
+    private Command(List<String> flags, Map<String, String> variables, List<String> words) {
         this.flags = flags;
+        this.variables = variables;
         this.words = words;
     }
 
@@ -31,7 +35,7 @@ public final class Command {
         if (command.length == 0) {
             throw new IllegalArgumentException("a command must begin with its program");
         }
-        return new Command(List.of(), List.of(command));
+        return new Command(List.of(), Map.of(), List.of(command));
     }
 
     /**
@@ -45,12 +49,19 @@ public final class Command {
 
     /** Returns a copy with one more environment variable. Its value is the text of a string, a path or a number, for example. */
     public Command env(String name, Object value) {
-        return with("--env=" + name + "=" + Objects.requireNonNull(value, name));
+        Map<String, String> more = new HashMap<>(variables);
+        more.put(name, Objects.requireNonNull(value, name).toString());
+        return with("--env=" + name, Map.copyOf(more));
     }
 
     /** Returns a copy that runs in this directory, and not in that of the test. */
     public Command directory(Path directory) {
-        return with("--dir=" + directory.toAbsolutePath());
+        return with("--dir=" + directory.toAbsolutePath(), variables);
+    }
+
+    /** Returns the variables that {@code oncelog run} must have for {@link #arguments}. */
+    Map<String, String> variables() {
+        return variables;
     }
 
     /** Returns the arguments of {@code oncelog run} that describe this command. */
@@ -58,8 +69,8 @@ public final class Command {
         return Stream.of(flags, List.of("--"), words).flatMap(List::stream).toList();
     }
 
-    private Command with(String flag) {
-        return new Command(Stream.concat(flags.stream(), Stream.of(flag)).toList(), words);
+    private Command with(String flag, Map<String, String> newVariables) {
+        return new Command(Stream.concat(flags.stream(), Stream.of(flag)).toList(), newVariables, words);
     }
 
     /** Writes the class path into an argument file of {@code java}, because it can be too long for a command line. */

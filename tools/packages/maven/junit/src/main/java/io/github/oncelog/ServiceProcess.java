@@ -24,7 +24,9 @@ final class ServiceProcess {
         List<String> all = new ArrayList<>(List.of(Program.path().toString(), "run", "--until-eof", "--new-session", "-o", "json"));
         all.add("--console=" + api.address());
         all.addAll(command.arguments());
-        process = new ProcessBuilder(all).start();
+        var builder = new ProcessBuilder(all);
+        builder.environment().putAll(command.variables());
+        process = builder.start();
         api.countServices(1);
         // Surefire and IDEs replace System.err, so an inherited stream would not reach the test's output.
         Runnable copy = () -> process.errorReader(StandardCharsets.UTF_8).lines().forEach(line -> System.err.println(line));
