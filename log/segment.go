@@ -19,7 +19,7 @@ import (
 //	|<--- clean prefix ---->|<-------------- Raft part -------------->|
 //
 //   - The active segment is the newest one, and the only one that appends extend.
-//   - A sealed segment is a former active one. Its seal is a file with the sizes and checksums of its other files.
+//   - A sealed segment is a former active one. Its seal is a file with its size and the checksums of its indexes.
 //   - The clean prefix consists of the segments that compaction has written. It is empty in most topics.
 //
 // In the Raft part, each entry has a row: a record of fixed size in the segment's .raft file, which maps the entry's
