@@ -23,11 +23,13 @@ import (
 // Deciding and changing are separate steps:
 //
 //   - Only the leader calls check and checkMarker, before it appends. They change nothing.
-//   - Each replica calls apply for each entry that it stores, in log order, with the entry's Row, which repeats the
+//   - Each replica calls apply for each Raft entry that it stores, in log order, with the entry's Row, which repeats the
 //     batch's header. apply rejects nothing. So a follower that becomes the leader already has the state.
 //
 // The state follows the stored entries, including those that Raft has not committed yet. After a truncation or a
-// restart, it is rebuilt from a snapshot file and the rows after it.
+// restart, it is rebuilt from a snapshot file and the rows after it. If no such file is left, the rebuild starts from the
+// batches that retention and compaction have kept (producersOfClean). A producer's window can then have gaps, and its
+// epoch and open transaction can be missing or differ from those on other replicas, despite the invariants below.
 
 // windowSize is the number of batches per producer that are remembered to detect duplicates. A client has at most five
 // in flight. Source: KIP-98.
@@ -94,7 +96,8 @@ type batchRange struct {
 //
 // Invariants:
 //
-//   - epoch is the highest epoch of the batches and markers that were applied, so it never falls.
+//   - epoch is the highest epoch of the batches and markers that were applied, so apply never lowers it. It can fall when
+//     a truncation removes these entries, and when the producer expires.
 //   - window[:count] holds the newest batches that have sequence numbers, oldest first, and at most five. A higher epoch
 //     empties it. A marker of the same epoch does not, because the sequence numbers then continue in the next transaction.
 //   - Each batch in the window begins with the sequence number after that of the previous one's last record, and all are
@@ -103,8 +106,9 @@ type batchRange struct {
 //   - txnFirstOffset is the offset of the first transactional batch since the last marker. So a producer has at most one
 //     open transaction here, and only a marker ends it; a higher epoch alone does not.
 //
-// A producer that has expired is unknown again, and check accepts any epoch from it, and mostly any sequence number. A
-// replica that still remembers the producer applies that batch too, so its window can then break the third invariant.
+// A producer that has expired is unknown again, and check accepts any epoch from it. It also accepts any sequence
+// number, unless ProduceInfo.TV2 or ProduceInfo.Verifying restricts that. A replica that still remembers the producer
+// applies that batch too, so its window can then break the third invariant.
 type producer struct {
 	id               int64
 	epoch            int16 // noEpoch if the producer is unknown
@@ -330,6 +334,7 @@ type openTxn struct{ firstOffset, producerID int64 }
 //     remove such a marker, so the transaction must stay hidden like an open one.
 //   - Together, these lists thus have each transaction whose outcome is not final. The last stable offset, up to which
 //     read_committed consumers read, is the lowest first offset among those, and at most the high watermark.
+//     Log.LastStableOffset raises it to the log start if it is lower.
 //   - Replicas with the same entries have the same open transactions. They can differ in which producers have expired,
 //     since each uses its own clock, and in the older elements of completed.
 type producers struct {

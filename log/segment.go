@@ -22,9 +22,10 @@ import (
 //   - A sealed segment is a former active one. Its seal is a file with its size and the checksums of its indexes.
 //   - The clean prefix consists of the segments that compaction has written. It is empty in most topics.
 //
-// In the Raft part, each entry has a row: a record of fixed size in the segment's .raft file, which maps the entry's
+// In the Raft part, each entry has a row: a structure of fixed size in the segment's .raft file, which maps the entry's
 // index to its term, its offsets and its position in the .log file. The clean prefix has no rows, so Raft cannot read
-// its entries. The boundary is the newest entry whose row compaction or retention has removed.
+// its entries. The boundary is the newest entry whose row compaction or retention has removed, or, after a snapshot from the
+// leader has replaced the log, the last entry that this snapshot covers.
 //
 // docs/internals/format/log.md describes the files.
 
@@ -35,7 +36,8 @@ import (
 //   - A segment never changes once a view contains it, apart from the caches behind its pointers. So readers need no
 //     lock. An append changes a copy of the active segment, and only adds elements to the ends of its slices.
 //   - The first size bytes of the .log file are whole batches, in the order of their offsets, which lie in [base, next).
-//     Readers must not read beyond size, where an append may be writing.
+//     Readers must not read beyond size, where an append may be writing. This holds only while the segment is in the
+//     current view: a truncation shortens the file in place, and later appends write other batches there.
 //   - In the Raft part, the batches cover [base, next) without gaps, and there is one row for each index from firstIndex
 //     to lastIndex(). A sealed segment has at least one batch, so no two segments have the same base and file name.
 //   - In the clean prefix, rows is 0, and offsets can be missing, because compaction has removed their records.
@@ -57,7 +59,7 @@ type segment struct {
 	aborted     []AbortedTxn // the transactions whose abort marker is in this segment
 
 	sums        *sums        // the seal; nil in the active segment
-	abortedTxns *abortedList // caches the file that has replaced aborted
+	abortedTxns *abortedList // caches the transaction index file, which holds aborted once the segment is sealed
 	hints       *hints
 
 	// headCount is the number of batches that compaction has written to the segment; it is not restored when the log is
@@ -100,8 +102,8 @@ func (h *hints) load(relative int64) (position int64, ok bool) {
 }
 
 // A view is the list of the log's segments at one moment. It never changes: the writer first writes the files, and then
-// stores a new view in Log.view. A view keeps no file open, so retention, compaction or a truncation can remove the
-// files of an older view; Log.retryRead then repeats the read with the current one.
+// stores a new view in Log.view. A view keeps no file open, so retention, compaction or a truncation can remove or
+// shorten the files of an older view. If a read fails for that reason, Log.retryRead repeats it with the current view.
 //
 // Invariants:
 //

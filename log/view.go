@@ -13,7 +13,7 @@ import (
 // Invariants:
 //
 //   - StartOffset <= LastStableOffset <= HighWatermark <= EndOffset. The records below the high watermark are committed
-//     in the sense of Raft, so no truncation removes them.
+//     in the sense of Raft, so no truncation removes them. The last stable offset is where read_committed consumers stop.
 //   - If a record between the start and the last stable offset belongs to a transaction, the marker that commits or
 //     aborts this transaction is in the View, and is committed by Raft. So ReadCommitted finds each aborted transaction
 //     among the records that it returns. This holds because the segments and the open transactions are taken together,
@@ -56,7 +56,7 @@ func (v *View) EndOffset() int64 { return v.v.end() }
 func (v *View) EpochFor(offset int64) int32 { return v.v.epochs.at(offset) }
 
 // EpochEnd returns the largest leader epoch of this view that is at most epoch, and the offset at which it ends. It
-// returns -1, -1 if epoch is not known yet. Epoch 0 ends with the oldest epoch that has records.
+// returns -1, -1 if epoch is not known yet. No leader has epoch 0, so it stands for the oldest epoch that has records.
 func (v *View) EpochEnd(epoch int32) (int32, int64) { return v.v.epochs.end(epoch, v.v.end()) }
 
 // Outdated reports whether records were deleted, compacted, truncated or replaced by a snapshot since the view was taken.
@@ -153,6 +153,6 @@ func (l *Log) retryRead(read func() error) error {
 	}
 }
 
-// errInstalling is returned by reads of a view whose clean prefix is not installed yet. Otherwise the missing records
-// would appear to be compacted away.
+// errInstalling is returned by reads of a view whose clean prefix (its compacted segments) has yet to be installed from
+// the leader's snapshot. Otherwise the missing records would appear to be compacted away.
 var errInstalling = fmt.Errorf("the files of a snapshot are not in place yet: %w", fs.ErrNotExist)

@@ -12,7 +12,8 @@ import (
 //
 // hashicorp/raft keeps its own record, and does not expose it. That one decides which entries are sent and committed.
 // This one decides what Kafka needs beyond that: which followers are in sync, whether min.insync.replicas hold an
-// entry, and whether the leader may still serve. So an error here commits nothing, but can acknowledge a write early.
+// entry, and whether a majority still follows this leader (Partition.Fenced). So an error here commits nothing, but can
+// acknowledge a write early.
 //
 // A record lasts until it is reset, which happens in three cases:
 //
@@ -34,9 +35,10 @@ import (
 //     for another before the response arrived.
 //   - If waiting is set, no response has counted since the reset, so match is 0.
 //
-// The records are values in groupTransport.followers, which groupTransport.mu guards.
+// The records are values in groupTransport.followers, which groupTransport.mu guards. The invariants hold for these
+// values, not for the copies that reportedProgress and progressOf return, whose times may be adjusted.
 type followerProgress struct {
-	joined     time.Time // when the follower's record alone was last reset; zero if that has not happened in this term
+	joined     time.Time // when addFollower or resetForgetfulFollower last reset the record; zero if neither has in this term
 	match      uint64    // last index known to match the leader's log
 	rejoinAt   uint64    // commit index when its node last connected; it is out of sync while match is lower
 	commitSent uint64    // highest commit index that it is known to have received
@@ -179,13 +181,14 @@ func (t *groupTransport) reportedProgress(node int32) followerProgress {
 	defer t.mu.Unlock()
 	p, heard := t.followers[node]
 	if !heard {
-		p.caughtUp = t.leaderSince // a follower not heard from yet gets the full lag time
+		p.caughtUp = t.leaderSince // until it has a record, replica.lag.time.max.ms counts from the election
 	}
 	return p
 }
 
-// hasConfirmedSince reports whether a voter is known to have accepted this leader at or after the time since: either
-// this replica was elected later, or the voter responded, in this leader's term, to an append that was sent later.
+// hasConfirmedSince reports whether a voter has responded, in this leader's term, to an append that was sent at or after
+// the time since. If this replica became the leader at or after that time, it returns true for every voter, because the
+// election stands in for the confirmations.
 func (t *groupTransport) hasConfirmedSince(node int32, since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 )
 
 // This file holds the leader's side of an append. It solves one problem: a batch must be checked against the producer
-// state of the log before it gets an index, but Raft stores it later, in another goroutine, or not at all. If a batch
-// that was checked earlier were dropped meanwhile, this one would be stored although its check no longer holds.
+// state of the log before it gets an index, but Raft stores it later, in another goroutine, or not at all. The check
+// of a batch assumes that the batches accepted before it are stored. So if one is dropped, all later ones must be dropped too.
 //
 // A proposal is one caller's request to append an entry. It passes through these phases, or fails in any of them:
 //
@@ -52,15 +52,16 @@ type round struct {
 //   - Only the holder of the append token checks and proposes. While there is a round, tokenHeld is set, so the next
 //     check begins only when each proposal of that round is stored or has failed. It does not wait for their commit.
 //   - If queue is not empty, the token is held, or a caller waits for it. Each holder calls runRounds in the end, so no
-//     proposal stays queued. After a round, that falls to the caller of its first entry, even if that entry has failed.
+//     proposal stays queued. After a round, the caller of its first entry does so, even if that entry has failed.
 //   - queue, uncommitted and guards are empty unless this replica leads. The end of a leadership fails all proposals
-//     that have not completed, except those that are being checked or written, and their retries. These complete when
-//     that is done.
+//     that have not completed, except those that are being checked or written, and the duplicates of a round that is
+//     being written. These complete when the check or the write is done.
 //   - Proposals are queued only when the leadership is ready, which means that an entry of its own term is committed.
 //   - Tickets are never reused, and the current round has the newest ones. So a proposal that has failed while it was
 //     still in Raft's queue is never stored, and its caller may reuse the batch's memory.
-//   - A proposal with acks=all succeeds only when its entry is committed, and is held by min.insync.replicas. Until
-//     then, it waits in uncommitted. A retry waits likewise for its original, which a new leader could still remove.
+//   - A proposal with acks=all succeeds only when its entry is committed, and is held by minInSync voters. Until then, it
+//     waits in uncommitted. A retry waits likewise for its original, which a new leader could still remove. checkInSync
+//     derives minInSync from min.insync.replicas. Transaction markers and entries without records need only the commit.
 //   - In the view, lastStable <= highWatermark. Neither falls, unless the disk has lost committed entries (attachGroup).
 //
 // The token is a flag, not a lock: its holder does not hold mu. Callers run the rounds themselves, so that under load a
@@ -219,8 +220,8 @@ func (o *proposer) notLeaderErrorLocked() error {
 
 // claimProposal returns the proposal for a Raft command's ticket and marks it as being stored. term
 // is the term in which it was checked, and storeTerm that of the Raft entry. It returns nil for a command that must not
-// be stored: one that was checked in another term, was aborted, or follows a rejected proposal. The store then writes a
-// void entry.
+// be stored: one that was checked in another term, belongs to an aborted or ended round, or is out of order. The
+// store then writes a void entry.
 func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -108,7 +108,7 @@ const (
 	TV2 int16 = 2 // KIP-890 part 2: each transaction has its own epoch
 )
 
-// A Participant is a partition that holds records of a transaction. Two
+// A Participant is a partition that was added to a transaction, whether or not the producer has written to it. Two
 // partitions of the same name and different topic ids are different.
 type Participant struct {
 	TopicID   [16]byte // zero if unknown (in a record that Kafka wrote)
@@ -128,17 +128,18 @@ func compareParticipants(a, b Participant) int {
 }
 
 // A Transaction is the state of one transactional id: the fields of Kafka's TransactionMetadata. It is never changed in
-// place. A decision returns a new value, which the coordinator appends to __transaction_state, and which takes effect
-// when Raft has committed it. The client gets its response only then, so a new coordinator finds all that was promised.
+// place. A function such as decideEnd returns a new value, which the coordinator appends to __transaction_state, and which takes
+// effect when Raft has committed it. The client gets its response only then, so a new coordinator finds all that was promised.
 //
 // Invariants of the stored states of one id, from its first record until it expires:
 //
 //   - A Prepare state is final: the only next state is the matching Complete state, whatever request, timeout or
 //     failover comes. It is stored before the first marker is sent, so all participants get the same outcome.
 //   - A Complete state is stored only when each participant has committed its marker, or its topic is deleted. So the
-//     next transaction begins after the markers of this one.
+//     next transaction begins after the markers of this one. A participant that already has the marker's epoch, and no
+//     open transaction of the producer, confirms the marker without storing it.
 //   - Participants is sorted, and has no duplicates. It only grows in Ongoing, is unchanged in the Prepare state, and is
-//     empty in Empty and the Complete states. So each partition that was added gets a marker.
+//     empty in Empty and the Complete states. So a marker is sent to each partition that was added.
 //   - The epoch of a producer id rises by one at a time, and never falls. It does not change from the start of a
 //     transaction to the decision on its end. The Prepare state has the next epoch under TV2, and whenever the
 //     coordinator aborts by itself, unless the epoch is already the largest int16. The markers then carry that epoch,
@@ -151,11 +152,11 @@ type Transaction struct {
 	State         State
 	ProducerID    int64
 	ProducerEpoch int16
-	// LastProducerEpoch is the epoch before the last bump. With it, InitProducerId counts as a retry, and gets the current
-	// epoch (KIP-360). It is NoProducerEpoch after a new producer was initialized, and after a fence below TV2.
+	// LastProducerEpoch is the epoch before the last bump. An InitProducerId request with that epoch counts as a retry, and gets the
+	// current epoch (KIP-360). It is NoProducerEpoch after a new producer was initialized, and after a fence below TV2.
 	LastProducerEpoch int16
 	// PrevProducerID is the producer id before the last state change. It lets the coordinator recognize a retry of the
-	// request that has replaced the id.
+	// request that has replaced the id. A retry of InitProducerId leaves it unchanged, so that further retries are recognized too.
 	PrevProducerID int64
 	// NextProducerID replaces ProducerID when the Prepare state completes (KIP-890). It is NoProducerID if the id stays.
 	NextProducerID int64

@@ -18,8 +18,9 @@ import (
 //     write was acknowledged, was lost, or is a duplicate. The findings go into the partition's book, and outlast the events.
 //  2. It makes a report, which compares the book with the records that the log still has, and fills in the State.
 //
-// A copy is a stored record that a retry has written again, and its original is the record that was stored first. They
-// can be in different partitions of a topic. A record is checked if the audit could determine whether it is a copy.
+// A write is a batch that a leader has appended. A copy is a stored record that a retry has written again, and its
+// original is the record that was stored first. They can be in different partitions of a topic. A record is checked if
+// the audit could determine whether it is a copy.
 
 // The limits of a book. Beyond the first two, the oldest records no longer count as checked.
 const (
@@ -35,8 +36,9 @@ const (
 //   - A write is in at most one of provisional and final, so it is never counted twice. Each audit empties provisional,
 //     and enters the writes there whose events stay in the window. It enters the others in final, and no later audit
 //     sees them.
-//   - Findings are kept by offset. Retention and compaction do not remove them, so a report counts only the records that
-//     the log still has. A new leader with a shorter log does remove them (cut), because it reuses their offsets.
+//   - Findings are kept by offset. Retention and compaction do not remove them, so a report leaves out the records
+//     that they have deleted; losses still count. A new leader with a shorter log does remove the runs and flagged
+//     batches beyond its end (cut), because it reuses their offsets.
 //   - A report does not change the book.
 //   - A record whose findings were dropped never passes for a unique one. If its run or its flagged batch is dropped, it
 //     no longer counts as checked, and a report gives Sent and Acknowledged only if all stored records are checked.
@@ -46,7 +48,7 @@ type book struct {
 	epoch      int32 // the leader epoch of the newest leader
 	replicated int64 // that leader's high watermark
 	appended   int64 // the offset after the newest batch in the events
-	expected   int64 // the same when the newest State began; the State could not have counted later batches
+	expected   int64 // appended, as it was when the console began to take the newest State, which cannot include later batches
 
 	final       findings // about the batches whose events have left the window
 	provisional findings // about the others
@@ -78,7 +80,7 @@ type status struct {
 	unanswered   bool // its producer is known to have got no response
 }
 
-// A flaggedBatch is a stored batch that contains copies, or for whose retry the broker has mistaken another batch.
+// A flaggedBatch is a stored batch that contains copies, or has false retries: the broker took a different batch for a retry of it.
 type flaggedBatch struct {
 	snapshot.Doubled       // its offsets, and which of its records are copies
 	epoch            int32 // the leader epoch in which it was written
@@ -120,8 +122,8 @@ func (b *book) cut(e *event.Event, end int64) {
 	maps.DeleteFunc(b.flagged, func(_ int64, d *flaggedBatch) bool { return d.Last >= end })
 }
 
-// clear drops the findings about records that are not stored, when a test has cleared the broker. As for oncelog why,
-// they belong to the time before that.
+// clear drops the findings about records that are not stored, when a test has cleared the broker. They belong to
+// the time before the clear, which the command "oncelog why" also ignores.
 func (b *book) clear() {
 	b.final = findings{runs: b.final.runs}
 	b.unlisted = 0
@@ -330,7 +332,7 @@ func eachOriginal(copies []snapshot.Repeat, do func(first, last int64, copies in
 	}
 }
 
-// pending returns the number of acknowledged records after the counted ones. A leader that is cut off has such records until the next
+// pending returns the number of acknowledged records at or above Counts.End. A leader that is cut off has such records until the next
 // one is elected. areDistinct is false if some of them may repeat others.
 func (r *report) pending() (records int64, areDistinct bool) {
 	end := r.log.Counts.End

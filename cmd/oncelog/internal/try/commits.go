@@ -24,8 +24,9 @@ import (
 //   - awaitPendingCommit goes on waiting only while a commit can still change the outcome: the program runs, and either
 //     it has an open transaction, or it has uncommitted input and results were found missing.
 //   - The wait is bounded (hasWaitedForCommit), because the program may hang, or its timer may take hours.
-//   - If the bound ends the wait although a timer may still fire, the wait counts as cut short. The callers record that
-//     if results are missing, and the run then does not count as evidence that the program loses nothing.
+//   - If the bound ends the wait although a timer may still fire, the wait counts as cut short. If results are missing
+//     and the program is then restarted, the callers record that (Run.WaitCutShort), and the run does not count as
+//     evidence that the program loses nothing.
 //
 // A program is quiet while it only polls, and loops while it only repeats work that the same instance has already done,
 // such as reading, failing and aborting again and again. Neither is new work. An instance is one start of the program.
@@ -86,9 +87,9 @@ func (t *trial) awaitPendingCommit(ctx context.Context, lacksResults func(contex
 	return false, nil
 }
 
-// hasWaitedForCommit reports whether a wait for a commit that began at the given time must end. The limit is the time
-// that a timer may take. The wait ends when the program has been quiet, or has looped, for that long, and after twice
-// that time in any case.
+// hasWaitedForCommit reports whether a wait for a commit that began at the given time must end. The limit is
+// Settings.Patience, which is longer than a usual timer. The wait ends when the program has been quiet, or has looped, for
+// that long, and after twice that time in any case.
 //
 // If the baseline run has not ended with a commit of all input (CommitsLast), the program probably has a slow timer. The
 // limit is then at least slowestTimer, but the wait also ends when the run needs the rest of its --timeout.
@@ -150,7 +151,7 @@ func (t *trial) mayCommitOffsets(ctx context.Context) (bool, error) {
 }
 
 // lacksResults reports whether results or writes may be missing for the input that the running program has got so far.
-// If it cannot tell, it returns true, so that the run waits. t.withheld is the input that is not written yet.
+// If it cannot tell, it returns true, so that the run waits. It ignores t.withheld, the input that the run has yet to produce.
 func (t *trial) lacksResults(ctx context.Context) (bool, error) {
 	if t.cluster.traffic.any(func(l *story.Line) bool { return l.Abort && !l.EmptyPoll }) {
 		return true, nil // The count would include the aborted records.
