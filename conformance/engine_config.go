@@ -32,7 +32,7 @@ type Config struct {
 	Parallel    int               // number of concurrent cases; 0 means 1
 	Repeat      int               // number of times that each case runs; 0 means 1
 	Seed        uint64            // shuffles the cases, and chooses those of Explore; 0 keeps the listed order
-	Timeout     time.Duration     // for one case; 0 means 60 s
+	Timeout     time.Duration     // for one case; 0 means 60 s. Waits for timeouts get more if the broker is older than Kafka 2.5.
 	Start       string            // shell command that starts the target if none responds; it is stopped after the run
 	Traces      string            // gets a subdirectory with all requests and responses of each case that differs; "" for none
 	Progress    io.Writer         // receives the header, a line per case and the summary; may be nil

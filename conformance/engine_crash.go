@@ -142,7 +142,7 @@ func (s *suite) crashOnce(ctx context.Context, prepared []*attempt) (conclude fu
 			a.t.skipped, a.t.undo = keepsNoData, nil
 		default:
 			a.t.patience = s.config.Timeout / 2 // the broker may still be loading its logs
-			a.run(ctx, s.config.Timeout, func(t *T) { t.afterCrash(seen) })
+			a.run(ctx, s.timeLimit(a.Case), func(t *T) { t.afterCrash(seen) })
 		}
 		r, _ := s.finish(ctx, a)
 		return r

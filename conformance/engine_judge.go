@@ -51,8 +51,20 @@ func (s *suite) begin(ctx context.Context, c Case) (*attempt, Result) {
 	a := &attempt{Case: c, generation: s.target.generation(), t: s.newT(ctx, c.ID)}
 	a.t.setup.stepsUnderTest = slices.ContainsFunc(stepsUnderTest, c.matches)
 	a.t.crashComes = s.sharesCrash(c)
-	a.run(ctx, s.config.Timeout, c.Run)
+	a.run(ctx, s.timeLimit(c), c.Run)
 	return a, Result{}
+}
+
+// awaitTimeouts selects the cases that wait for the timeout of a transaction.
+var awaitTimeouts = []string{"txn/timeout", "crash/timeout", seedSection}
+
+// timeLimit returns how long c may run, or each of its parts around a crash. A case waits for at most two timeouts, and
+// gets more time for them on a broker that looks for them rarely.
+func (s *suite) timeLimit(c Case) time.Duration {
+	if !slices.ContainsFunc(awaitTimeouts, c.matches) {
+		return s.config.Timeout
+	}
+	return s.config.Timeout + 2*(s.cluster.Load().abortDelay()-waitTime)
 }
 
 // run runs a part of the case, with new connections and its own time limit.

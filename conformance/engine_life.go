@@ -145,7 +145,7 @@ func (l *cell) bumpEpoch() { l.become(l.t.producerWith(l.current.resumeCall(), l
 // awaitTimeout waits for the abort without a request for the transactional id, which might cause it.
 func (l *cell) awaitTimeout() {
 	l.become(nil)
-	l.awaitEnd(shortTimeout + waitTime)
+	l.awaitEnd(shortTimeout + l.t.cluster.abortDelay())
 }
 
 // awaitEnd waits until consumers see no open transaction. It leaves other errors of OffsetFetch to checkVisible.

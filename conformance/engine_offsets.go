@@ -77,9 +77,12 @@ func (t *T) lastStable(p partition) int64 {
 
 // stable waits until the last stable offset of p reaches the high watermark, so that no transaction is open, and
 // returns that offset.
-func (t *T) stable(p partition) int64 {
+func (t *T) stable(p partition) int64 { return t.stableWithin(t.waitLimit(), p) }
+
+// stableWithin is like stable, with another limit for the wait.
+func (t *T) stableWithin(limit time.Duration, p partition) int64 {
 	var end int64
-	t.until("last stable offset reaches the high watermark", func() (string, bool) {
+	t.untilWithin(limit, "last stable offset reaches the high watermark", func() (string, bool) {
 		lso, hw := t.lastStable(p), t.highWatermark(p)
 		end = hw
 		return fmt.Sprintf("LSO %d, HW %d", lso, hw), lso == hw

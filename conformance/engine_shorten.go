@@ -71,7 +71,7 @@ func (s *suite) shortest(ctx context.Context, a *attempt) *sequence {
 	}
 	try := func(steps []step, patience time.Duration) *sequence {
 		other := &attempt{Case: a.Case, t: s.newT(ctx, a.ID)}
-		other.run(ctx, s.config.Timeout, func(t *T) { t.runSteps(steps, patience) })
+		other.run(ctx, s.timeLimit(a.Case), func(t *T) { t.runSteps(steps, patience) })
 		c, fails := other.t.failure()
 		s.cleanUp(ctx, other.t)
 		if !fails || kindOf(c) != kindOf(failed) || ctx.Err() != nil {

@@ -4,12 +4,28 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // transactionTimeout is the timeout of the transactions cases open, in ms.
 const transactionTimeout = 30000
+
+// abortDelay returns how long after its timeout a transaction may still be open. Kafka looks for such transactions every
+// 10 s, but before 2.5, which added InitProducerId v3, only once a minute.
+func (c *cluster) abortDelay() time.Duration {
+	if c.apis[keyInitProducerID].max < 3 {
+		return 65 * time.Second
+	}
+	return waitTime
+}
+
+// awaitAbort waits until the broker has aborted the only open transaction of p, which has this timeout. It sends no
+// request for the transactional id, because that might cause the abort.
+func (t *T) awaitAbort(p partition, timeout time.Duration) {
+	t.stableWithin(max(timeout+t.cluster.abortDelay(), t.patience), p)
+}
 
 // isTransactionEnding reports whether code asks for a retry: CONCURRENT_TRANSACTIONS, which means that the previous
 // transaction's markers are still being written, or a code for a coordinator that is loading, unavailable or has moved.

@@ -126,7 +126,7 @@ var lastStateRules = []stateRule{{
 	protocols:   (*T).protocols,
 	coordinator: true,
 	prepare: func(s *state) func() {
-		const abortTime = crashTimeout + waitTime // a broker may start the timeout anew
+		abortTime := crashTimeout + s.t.cluster.abortDelay() // a broker may start the timeout anew
 		if deadline, _ := s.t.ctx.Deadline(); time.Until(deadline) < abortTime {
 			s.t.skipf("needs a longer --timeout: the abort may take %v", abortTime)
 		}

@@ -9,7 +9,7 @@ import (
 var txnTimeoutCases = []Case{{
 	ID:          "txn/timeout/1",
 	Title:       "a transaction that exceeds transaction_timeout_ms is aborted, and its producer is fenced",
-	Requirement: "KIP-98; TransactionCoordinator.abortTimedOutTransactions (Kafka looks every 10 s)",
+	Requirement: "KIP-98; TransactionCoordinator.abortTimedOutTransactions (Kafka looks every 10 s, and before 2.5 every 60 s)",
 	Run: func(t *T) {
 		tp := t.newTopic(2)
 		var producers []*producer
@@ -24,7 +24,7 @@ var txnTimeoutCases = []Case{{
 		}
 		for i, p := range producers {
 			log := tp.at(int32(i))
-			t.stable(log)
+			t.awaitAbort(log, time.Second)
 			t.observe("time until it was aborted", time.Since(started).Round(100*time.Millisecond).String())
 			t.equal("records shown", len(t.committed(log)), 0)
 			name := fmt.Sprintf("protocol %d: ", p.tv)
