@@ -21,7 +21,7 @@ package conformance
 //	engine_versions.go    repeats the delivery rules with the oldest API versions
 //	engine_model.go       what consumers must see, after all that a broker has acknowledged
 //	engine_life.go        a producer in that model; the cases that txn_life.go generates for several sections of txn
-//	engine_sequence.go    runs the steps of the area sequence; engine_actions.go has what a step can do
+//	engine_sequence.go    runs the steps of the area sequence; engine_actions*.go has what a step can do
 //	engine_compare.go     compares a broker with the model; engine_shorten.go makes a bug report of a difference
 //	engine_disruption.go  makes the cases of those three areas; engine_state.go has the helpers of their rules
 //	engine_crash.go       runs cases across one crash; engine_restart.go causes it

@@ -41,13 +41,21 @@ var (
 	lateWrite     = newAction(late((*sequence).lateWrite), transactions...)
 	lateEnd       = newAction(late((*sequence).lateEnd), transactions...)
 	lateOffset    = newAction(late((*sequence).lateOffset), inTxnOffsets...)
-	commitOffset  = newAction((*sequence).commitOffset, groupOffsets...)
+	commitOffset  = newAction(func(s *sequence, st step) { s.commitOffset(s.nextOffset(st)) }, groupOffsets...)
 	offsetInTxn   = newAction((*sequence).offsetInTxn, inTxnOffsets...)
 	deleteOffset  = newAction((*sequence).deleteOffset, api(keyOffsetDelete, 0))
 	deleteGroup   = newAction((*sequence).deleteGroup, api(keyDeleteGroups, 0))
 	deleteTopic   = newAction((*sequence).deleteTopic, api(keyDeleteTopics, 0), api(keyCreateTopics, 0))
 	deleteRecords = newAction((*sequence).deleteRecords, api(keyDeleteRecords, 0))
 	addPartition  = newAction((*sequence).addPartition, api(keyCreatePartitions, 0))
+
+	commitLower    = newAction(func(s *sequence, st step) { s.commitOffset(s.nextLowerOffset(st)) }, groupOffsets...)
+	lowerInTxn     = newAction((*sequence).lowerOffsetInTxn, inTxnOffsets...)
+	endInRebalance = newAction((*sequence).endInRebalance, slices.Concat(inTxnOffsets, rebalanceNeeds)...)
+	zombieWrite    = newAction(ofZombie(writeInTxn, (*sequence).zombieWrite), transactions...)
+	zombieOffset   = newAction(ofZombie(offsetInTxn, (*sequence).zombieOffset), inTxnOffsets...)
+	zombieEnd      = newAction(ofZombie(writeInTxn, func(s *sequence, z *zombie, st step) { s.zombieEnd(z, st.n < 8) }), transactions...)
+	timeOut        = newAction((*sequence).timeOut, inTxnOffsets...)
 
 	check = newAction(func(s *sequence, _ step) { s.check() })
 	// restart is where a sequence waits for the crash. Without one, it is only a check.
@@ -104,12 +112,17 @@ func (s *sequence) add(w *writer, p partition) bool {
 	}
 	s.say("Add %s to the transaction of %s.", s.nameOf(p), w.name)
 	w.tx.partitions = append(w.tx.partitions, p)
-	code := s.t.settle("AddPartitionsToTxn", isRetriable, func() int16 { return w.current.addPartitions(3, p) })
-	return s.accepted(w, "AddPartitionsToTxn", code, false)
+	return s.accepted(w, "AddPartitionsToTxn", s.addPartitionOf(w.current, p), false)
 }
 
-func (s *sequence) write(w *writer, st step) {
-	p := s.partition(st)
+// addPartitionOf sends AddPartitionsToTxn, and returns the final error code.
+func (s *sequence) addPartitionOf(by *producer, p partition) int16 {
+	return s.t.settle("AddPartitionsToTxn", isRetriable, func() int16 { return by.addPartitions(3, p) })
+}
+
+func (s *sequence) write(w *writer, st step) { s.writeTo(w, s.partition(st), st) }
+
+func (s *sequence) writeTo(w *writer, p partition, st step) {
 	if !s.add(w, p) {
 		return
 	}
@@ -214,137 +227,16 @@ func (s *sequence) replace(st step) {
 
 func (s *sequence) bumpTxn(st step) {
 	w := s.writer(st.producer)
+	s.bump(w, s.newestProtocol() == 1 && w.tx.isOpen()) // Kafka fences it by the abort that the request itself has caused
+}
+
+// bump lets w ask for its next epoch. If the broker may fence it and does, a new instance takes over.
+func (s *sequence) bump(w *writer, mayFence bool) {
 	s.say("Send InitProducerId with the producer id and the epoch of %s.", w.name)
 	c := w.current.resumeCall()
 	c.timeout = w.call.timeout
-	mayFence := s.newestProtocol() == 1 && w.tx.isOpen() // as Kafka does, by the abort that the request itself has caused
 	if resp := s.t.initSettled(c); s.accepted(w, "InitProducerId with its own epoch", resp.ErrorCode, mayFence) {
 		w.become(&producer{t: s.t, txid: c.txid, id: resp.ProducerID, epoch: resp.ProducerEpoch, tv: w.tv, next: map[partition]int32{}})
-	}
-}
-
-// late returns the body of an action that sends a request of a producer's previous epoch. It first waits for the markers,
-// because until then Kafka can add a write or an offset to the transaction that has ended.
-func late(send func(s *sequence, w *writer, st step)) func(*sequence, step) {
-	return func(s *sequence, st step) {
-		if w := s.writers[st.producer]; w != nil && w.previous != nil {
-			s.partition(st)
-			s.awaitMarkers()
-			send(s, w, st)
-		}
-	}
-}
-
-// awaitMarkers waits until the transactions that have ended are complete. Consumers do not see that for deleted records and offsets.
-func (s *sequence) awaitMarkers() {
-	if !s.t.cluster.offers(keyDescribeTransactions) {
-		s.check()
-		return
-	}
-	for _, w := range s.writers {
-		if w != nil && w.tx != nil {
-			s.t.until("the transaction ends", func() (string, bool) {
-				state := s.t.describeTransaction(w.call.txid).State
-				return state, !strings.HasPrefix(state, "Prepare")
-			})
-		}
-	}
-}
-
-func (s *sequence) lateWrite(w *writer, st step) {
-	p, old := s.partition(st), w.previous
-	s.say("Write to %s with the previous epoch of %s.", s.nameOf(p), w.name)
-	s.rejected("Produce with an old epoch", s.t.produceFinally(p, old.call(), s.fill(old.batch(old.next[p], 0), st)).ErrorCode)
-}
-
-// lateEnd allows any response. The next check shows whether the request had an effect.
-func (s *sequence) lateEnd(w *writer, st step) {
-	s.say("Send EndTxn commit=%t with the previous epoch of %s.", st.n%2 == 0, w.name)
-	w.previous.endFinally(st.n%2 == 0)
-}
-
-func (s *sequence) lateOffset(w *writer, st step) {
-	p, key, offset := s.nextOffset(st)
-	if s.isKafka3() && s.offset(key, true).code != codeNone { // it rejects the request, but also drops the pending offset
-		return
-	}
-	s.say("Send the offset %d of %s with the previous epoch of %s.", offset, s.describe(key), w.name)
-	s.rejected("TxnOffsetCommit with an old epoch", s.sendOffset(w.previous, key.group, p, offset))
-}
-
-// nextOffset returns the partition and the key of a step, and an offset that is higher than all earlier ones.
-func (s *sequence) nextOffset(st step) (partition, offsetKey, int64) {
-	p := s.partition(st)
-	key := keyOf(s.group(st), p)
-	if _, known := s.offsets[key]; !known {
-		s.offsets[key] = noOffset
-	}
-	s.lastValue++
-	return p, key, s.lastValue
-}
-
-func (s *sequence) sendOffset(by *producer, group string, p partition, offset int64) int16 {
-	return s.t.settle("TxnOffsetCommit", isRetriable, func() int16 { return by.commitOffset(by.offsetVersion(), group, p, offset, nil) })
-}
-
-func (s *sequence) commitOffset(st step) {
-	p, key, offset := s.nextOffset(st)
-	s.say("Commit the offset %d of %s.", offset, s.describe(key))
-	code := s.t.settle("OffsetCommit", isRetriable, func() int16 { return s.t.commitOffset(key.group, p, commitCall{offset: offset, epoch: -1}) })
-	s.t.requireCode("OffsetCommit", code, codeNone)
-	s.offsets[key] = offset
-}
-
-func (s *sequence) offsetInTxn(st step) {
-	p, key, offset := s.nextOffset(st)
-	w := s.writer(st.producer)
-	s.say("Send the offset %d of %s in the transaction of %s.", offset, s.describe(key), w.name)
-	tx := w.transaction()
-	add := func() int16 { return w.current.addOffsets(4, key.group) }
-	if w.tv == 1 && !s.accepted(w, "AddOffsetsToTxn", s.t.settle("AddOffsetsToTxn", isRetriable, add), false) {
-		return
-	}
-	if s.accepted(w, "TxnOffsetCommit", s.sendOffset(w.current, key.group, p, offset), false) {
-		tx.offsets[key] = offset
-	}
-}
-
-func (s *sequence) deleteOffset(st step) {
-	p := s.partition(st)
-	key := keyOf(s.group(st), p)
-	if matches := func(other offsetKey) bool { return other == key }; s.canDelete(matches) {
-		s.say("Delete the offset of %s.", s.describe(key))
-		code := s.t.settle("OffsetDelete", isRetriable, func() int16 { return s.t.deleteOffset(key.group, p) })
-		s.offsetsDeleted("OffsetDelete", code, matches)
-	}
-}
-
-func (s *sequence) deleteGroup(st step) {
-	group := s.group(st)
-	if matches := func(key offsetKey) bool { return key.group == group }; s.canDelete(matches) {
-		s.say("Delete the group %s.", s.short(group))
-		s.offsetsDeleted("DeleteGroups", s.t.deleteGroup(group), matches)
-	}
-}
-
-// canDelete reports whether a step may delete the offsets that match. In Kafka 3, a restart brings pending ones back.
-func (s *sequence) canDelete(matches func(offsetKey) bool) bool {
-	if !s.isKafka3() || !s.t.crashComes || s.restarted {
-		return true
-	}
-	s.awaitMarkers()
-	return s.pending(matches) == nil
-}
-
-// offsetsDeleted applies the response to a deletion. The broker may reject it if none of its offsets is committed.
-func (s *sequence) offsetsDeleted(request string, code int16, matches func(offsetKey) bool) {
-	switch {
-	case code == codeNone, code == codeGroupIDNotFound && s.isCommitted(matches): // an attempt that timed out can have done it
-		s.deleteOffsets(matches)
-	case s.isCommitted(matches):
-		s.t.requireCode(request, code, codeNone)
-	default:
-		s.say("The broker returns %s, as it may.", codeName(code))
 	}
 }
 

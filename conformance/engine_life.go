@@ -118,7 +118,10 @@ func (l *cell) write(consumed partition) {
 		l.logOf(l.log).append(p.begin(l.log).append(l.log, 1), values, tx)
 	}
 	if l.group != "" {
-		tx.offsets[keyOf(l.group, consumed)], l.consumed = l.writes, &consumed
+		key := keyOf(l.group, consumed)
+		l.send(key, l.writes)
+		tx.offsets[key] = l.writes
+		l.consumed = &consumed
 		p.addOffset(l.group, consumed, l.writes, nil)
 	}
 }

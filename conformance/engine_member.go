@@ -228,6 +228,45 @@ func (t *T) pair(group string) (leader, follower *member) {
 	return leader, follower
 }
 
+// The phases of the rebalance of a classic group, by the names of their states.
+const (
+	preparingRebalance  = "PreparingRebalance"  // the group waits for JoinGroup
+	completingRebalance = "CompletingRebalance" // the group waits for SyncGroup
+)
+
+// rebalanceNeeds has what duringRebalance needs.
+var rebalanceNeeds = []Need{api(keyJoinGroup, 4), api(keySyncGroup, 0), api(keyHeartbeat, 0), api(keyLeaveGroup, 0)}
+
+// duringRebalance calls run while a group is in a phase of a rebalance. The group has no members before and afterwards.
+func (t *T) duringRebalance(group, phase string, run func()) {
+	const timeout = 120_000 // in ms; longer than the waits of run, so that the phase does not end by itself
+	newMember := func() *member {
+		m := t.newMember(group, "")
+		m.session = timeout
+		m.rebalance = timeout
+		return m
+	}
+	leave := func(m *member) {
+		t.requireCode("LeaveGroup", m.leave(), codeNone)
+		m.id = "" // nothing is left to clean up
+	}
+	first := newMember()
+	if phase == completingRebalance {
+		first.admit(first.joinEmpty())
+		run()
+		leave(first)
+		return
+	}
+	first.alone()
+	second := newMember().identify()
+	joined := second.startJoin()
+	t.untilCode("the first member hears of the rebalance", codeRebalanceInProgress, first.heartbeat)
+	run()
+	leave(first)
+	joined()
+	leave(second)
+}
+
 // describeGroup returns the DescribeGroups result for one group, using the given version, or the newest if version is negative.
 func (t *T) describeGroup(version int16, group string) kmsg.DescribeGroupsResponseGroup {
 	req := newest(t, kmsg.NewPtrDescribeGroupsRequest(), version)

@@ -11,14 +11,15 @@ import (
 // records come from the broker's responses, because brokers differ in their markers. It has no members of groups.
 type model struct {
 	logs    map[partition]*modelLog
-	offsets map[offsetKey]int64 // committed; noOffset if there is none. The offsets of a case rise with each request.
+	offsets map[offsetKey]int64   // committed; noOffset if there is none
+	sent    map[offsetKey][]int64 // in the order of their requests; no offset is sent twice for one key
 	open    []*transaction
 }
 
 const noOffset = -1
 
 func newModel() *model {
-	return &model{logs: map[partition]*modelLog{}, offsets: map[offsetKey]int64{}}
+	return &model{logs: map[partition]*modelLog{}, offsets: map[offsetKey]int64{}, sent: map[offsetKey][]int64{}}
 }
 
 // An offsetKey has the name of a topic, so that it also applies to a new topic with that name.
@@ -39,6 +40,15 @@ type transaction struct {
 
 func (tx *transaction) isOpen() bool       { return tx != nil && !tx.ended }
 func (tx *transaction) mayBeAborted() bool { return tx.isOpen() && time.Now().After(tx.safeUntil) }
+
+// hasOffsetsOf reports whether tx, which may be nil, has an offset of the group.
+func (tx *transaction) hasOffsetsOf(group string) bool {
+	return tx != nil && tx.hasOffset(func(key offsetKey) bool { return key.group == group })
+}
+
+func (tx *transaction) hasOffset(matches func(offsetKey) bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(tx.offsets)), matches)
+}
 
 // A modelLog is one partition of a model.
 type modelLog struct {
@@ -122,13 +132,36 @@ func (m *model) begin(timeout time.Duration) *transaction {
 	return tx
 }
 
+// send notes that a request has a new offset for key, whether or not the broker accepts it.
+func (m *model) send(key offsetKey, offset int64) {
+	if _, known := m.offsets[key]; !known {
+		m.offsets[key] = noOffset
+	}
+	m.sent[key] = append(m.sent[key], offset)
+}
+
+// isOlder reports whether the offset a of key was sent before b. noOffset is the oldest.
+func (m *model) isOlder(key offsetKey, a, b int64) bool {
+	return slices.Index(m.sent[key], a) < slices.Index(m.sent[key], b)
+}
+
+// lowerOffset returns the highest offset below the committed one that was never sent for key, or noOffset.
+func (m *model) lowerOffset(key offsetKey) int64 {
+	for offset := m.offsets[key] - 1; offset >= 0; offset-- {
+		if !slices.Contains(m.sent[key], offset) {
+			return offset
+		}
+	}
+	return noOffset
+}
+
 // finish ends tx. Of two offsets, the one that was sent later stays, whichever transaction ends later.
 func (m *model) finish(tx *transaction, commit bool) {
 	tx.ended, tx.committed = true, commit
 	m.open = slices.DeleteFunc(m.open, func(other *transaction) bool { return other == tx })
 	for key, offset := range tx.offsets {
-		if commit {
-			m.offsets[key] = max(m.offsets[key], offset)
+		if commit && m.isOlder(key, m.offsets[key], offset) {
+			m.offsets[key] = offset
 		}
 	}
 }
@@ -144,7 +177,7 @@ func (m *model) offset(key offsetKey, stable bool) committedOffset {
 // pending returns an open transaction with an offset that matches, or nil.
 func (m *model) pending(matches func(offsetKey) bool) *transaction {
 	for _, tx := range m.open {
-		if slices.ContainsFunc(slices.Collect(maps.Keys(tx.offsets)), matches) {
+		if tx.hasOffset(matches) {
 			return tx
 		}
 	}

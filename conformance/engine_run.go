@@ -132,7 +132,7 @@ func (s *suite) explore(ctx context.Context, out *progress) (results []Result) {
 	const maxWorkers = 250      // bounds the cases of a round, which are all in memory
 	size := 4 * min(s.config.Parallel, maxWorkers)
 	if s.config.Restart != nil {
-		size = max(size, recordedSeeds/2) // a restart can take a minute
+		size = max(size, 100) // a restart can take a minute
 	}
 	seed := recordedSeeds + 1 + mathrand.NewPCG(cmp.Or(s.config.Seed, mathrand.Uint64()), 0).Uint64()%lastSeed
 	for began := time.Now(); ; {

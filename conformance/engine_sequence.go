@@ -9,7 +9,7 @@ import (
 )
 
 // A case of the area sequence is a list of steps. Each step sends requests and tells the model what the broker has
-// acknowledged. engine_actions.go has what a step can do, and engine_compare.go compares the broker with the model.
+// acknowledged. engine_actions*.go has what a step can do, and engine_compare.go compares the broker with the model.
 
 const sequenceArea = "sequence"
 
@@ -48,8 +48,9 @@ type sequence struct {
 // A writer is a producer of a sequence.
 type writer struct {
 	life
-	name string
-	sent []*storedBatch
+	name   string
+	sent   []*storedBatch
+	zombie *zombie // the last instance that was fenced, or nil
 	// retriedLate is set if, in this epoch of protocol 1, it has repeated a batch of a transaction that had ended.
 	// Kafka can then reject its higher sequences; see txn/sequence/4.
 	retriedLate *producer
@@ -226,6 +227,7 @@ func (s *sequence) start(w *writer) {
 		return
 	}
 	s.say("Start an instance of the transactional producer %s, with protocol %d.", w.name, w.tv)
+	w.fence("the replaced instance of")
 	w.startInstance()
 }
 

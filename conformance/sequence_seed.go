@@ -13,12 +13,17 @@ import (
 
 const (
 	seedSection   = sequenceArea + "/seed/"
-	recordedSeeds = 200
+	recordedSeeds = 300
+	basicSeeds    = 200 // the seeds up to this one have only basicActions
 	seedSteps     = 40
 )
 
 // randomActions has each action of a random step as often as it should be drawn.
-var randomActions = []*action{
+var randomActions = slices.Concat(basicActions, []*action{
+	commitLower, lowerInTxn, endInRebalance, endInRebalance, zombieWrite, zombieOffset, zombieEnd,
+})
+
+var basicActions = []*action{
 	writePlain, writeSegment, writeSegment, writeIdempotent, writeIdempotent, retryIdempotent, bumpIdempotent, skipSequence,
 	writeInTxn, writeInTxn, writeInTxn, writeInTxn, writeInTxn, retryInTxn, addToTxn, commitTxn, commitTxn, commitTxn, abortTxn, abortTxn,
 	replace, bumpTxn, lateWrite, lateEnd, lateOffset,
@@ -31,7 +36,10 @@ var randomActions = []*action{
 func randomSteps(seed uint64) (steps []step) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	actions := slices.Clone(randomActions)
-	for _, a := range slices.Compact(slices.Clone(randomActions)) {
+	if seed <= basicSeeds {
+		actions = slices.Clone(basicActions)
+	}
+	for _, a := range slices.Compact(slices.Clone(actions)) {
 		if random.IntN(3) == 0 && a != check {
 			actions = slices.DeleteFunc(actions, func(other *action) bool { return other == a })
 		}
@@ -42,6 +50,10 @@ func randomSteps(seed uint64) (steps []step) {
 			do: actions[random.IntN(len(actions))], producer: (int(seed%2) + rarely()) % 2, topic: rarely(), group: rarely(),
 			index: random.IntN(2), n: random.IntN(12),
 		})
+	}
+	// A timeout takes up to 11 s on Kafka, so only a third of the seeds have one.
+	if seed > basicSeeds && seed%3 == 0 {
+		steps[random.IntN(seedSteps)].do = timeOut
 	}
 	return slices.Insert(steps, seedSteps/4+random.IntN(seedSteps*3/4), step{do: restart})
 }

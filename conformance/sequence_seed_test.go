@@ -10,19 +10,22 @@ import (
 
 // Only the steps that Kafka has passed may give a verdict.
 func TestSeedsKeepTheirSteps(t *testing.T) {
-	sum := crc32.NewIEEE()
 	for _, c := range sequenceSeedCases() {
 		if len(recordedBy(c.ID)) != len(oracle()) {
 			t.Errorf("%s has passed only in %v", c.ID, recordedBy(c.ID))
 		}
 	}
-	for seed := range uint64(recordedSeeds) {
-		for _, st := range randomSteps(seed + 1) {
-			fmt.Fprintln(sum, slices.Index(randomActions, st.do), st.producer, st.topic, st.group, st.index, st.n)
+	actions := append(slices.Clone(randomActions), timeOut)
+	for last, want := range map[uint64]uint32{basicSeeds: 0x5e17b1df, recordedSeeds: 0x1273717} {
+		sum := crc32.NewIEEE()
+		for seed := range last {
+			for _, st := range randomSteps(seed + 1) {
+				fmt.Fprintln(sum, slices.Index(actions, st.do), st.producer, st.topic, st.group, st.index, st.n)
+			}
 		}
-	}
-	if got := sum.Sum32(); got != 0x5e17b1df {
-		t.Errorf("the steps of the seeds have changed; record the area sequence from each Kafka, and expect %#x here", got)
+		if got := sum.Sum32(); got != want {
+			t.Errorf("the steps of the seeds up to %d have changed; record them from each Kafka, and expect %#x here", last, got)
+		}
 	}
 }
 
@@ -31,7 +34,7 @@ func TestOnlyAWholeIDSelectsANewSeed(t *testing.T) {
 	if err != nil || len(cases) != 2 || cases[0].Level != Must || cases[1].ID != "sequence/seed/9000" || cases[1].Level != Observed {
 		t.Errorf("selected %+v, %v", cases, err)
 	}
-	for _, id := range []string{"sequence/seed/0", "sequence/seed/0201", "sequence/seed/-1", "sequence/seed/99999999999999999999"} {
+	for _, id := range []string{"sequence/seed/0", "sequence/seed/0301", "sequence/seed/-1", "sequence/seed/99999999999999999999"} {
 		if _, err := Select(Cases(), []string{id}); !errors.Is(err, ErrConfig) {
 			t.Errorf("%s: %v", id, err)
 		}

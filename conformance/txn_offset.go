@@ -136,7 +136,37 @@ var txnOffsetCases = []Case{{
 			t.untilEqual("the committed offset", 5, func() any { return t.settledOffset(group, log) })
 		}
 	},
+}, {
+	ID:          "txn/offset/7",
+	Title:       "EndTxn commits or aborts its offsets, and leaves them stable, while their group waits for JoinGroup or SyncGroup",
+	Requirement: "KIP-447; OffsetMetadataManager.replayEndTransactionMarker",
+	Needs:       append([]Need{api(keyOffsetFetch, 7)}, rebalanceNeeds...),
+	Run: func(t *T) {
+		log := t.oneLog()
+		for _, tv := range t.offsetProtocols() {
+			for _, phase := range []string{preparingRebalance, completingRebalance} {
+				t.labeled(phase, func() { t.checkEndsDuring(phase, log, tv) })
+			}
+		}
+	},
 }}
+
+// checkEndsDuring checks a commit and an abort of an offset of log, while its group is in a phase of a rebalance.
+func (t *T) checkEndsDuring(phase string, log partition, tv int) {
+	t.startOver()
+	group := t.existingGroup(log)
+	committer, aborter := t.transactional(tv), t.transactional(tv)
+	committer.addOffset(group, log, 7, nil)
+	aborter.addOffset(group, log, 9, nil)
+	t.duringRebalance(group, phase, func() {
+		committer.end(true)
+		aborter.end(false)
+		t.untilEqual("committed offset after a commit of 7 and an abort of 9", 7, func() any {
+			return t.fetchOffset(group, log, true).offsetOrError()
+		})
+	})
+	t.equal("committed offset after the rebalance", t.fetchOffset(group, log, true).offsetOrError(), 7)
+}
 
 // A leaver is a member of either kind of group.
 type leaver interface{ leave() int16 }

@@ -17,7 +17,8 @@ func TestTheChecksLeaveAQuietBroker(t *testing.T) {
 	t.Parallel()
 	for client, command := range map[string]string{
 		"oncelog-conformance": "conformance run txn/timeout/1 recovery/abort/1 quota/partitions/1 group/fence topic/create " +
-			"protocol/sasl produce/codec deadletter/record/6 deadletter/topic/4 sequence/written sequence/seed/2 sequence/seed/3",
+			"protocol/sasl produce/codec deadletter/record/6 deadletter/topic/4 sequence/written sequence/seed/2 sequence/seed/3 " +
+			"sequence/seed/201 txn/offset/7",
 		"oncelog-verify": "verify run --duration 3s --keep --lifetime 1s --zombies 0.2 --workload append,etl,fence,abort,share",
 	} {
 		t.Run(client, func(t *testing.T) {

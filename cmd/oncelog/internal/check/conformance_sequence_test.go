@@ -33,7 +33,7 @@ func TestSequencesShareTheCrash(t *testing.T) {
 	for _, brokers := range sweep.Slice(0, []int{1, 3}) {
 		crashes := 0
 		d := disruptedRun{brokers: brokers, restart: crashing(func(*brokertest.Cluster, int32) { crashes++ })}
-		d.want(t, conformance.Pass, append(sweep.Slice(0, seeds(20)), "sequence/restart", "crash/txn/1")...)
+		d.want(t, conformance.Pass, append(sweep.Slice(0, seeds(20)), "sequence/seed/201", "sequence/restart", "crash/txn/1")...)
 		if crashes != brokers {
 			t.Errorf("%d crashes of %d brokers", crashes, brokers)
 		}
@@ -64,6 +64,12 @@ func listBug(edit func(req *kmsg.ListOffsetsRequest, p *kmsg.ListOffsetsRequestT
 	return requestBug(func(req *kmsg.ListOffsetsRequest) { edit(req, &req.Topics[0].Partitions[0]) })
 }
 
+var hidesFencedOffsets = responseBug(func(resp *kmsg.TxnOffsetCommitResponse) {
+	if p := &resp.Topics[0].Partitions[0]; p.ErrorCode == kerr.InvalidProducerEpoch.Code {
+		p.ErrorCode = 0
+	}
+})
+
 // sequenceBugs has a bug for each kind of check of the sequences, by a pattern for the check and its actual value.
 var sequenceBugs = map[string]struct {
 	id  string
@@ -74,13 +80,21 @@ var sequenceBugs = map[string]struct {
 		responseBug(func(resp *kmsg.DeleteGroupsResponse) { resp.Groups[0].ErrorCode = kerr.NonEmptyGroup.Code })},
 	"high watermark, in ./0: 0": {"sequence/written/4",
 		listBug(func(_ *kmsg.ListOffsetsRequest, p *kmsg.ListOffsetsRequestTopicPartition) { p.Timestamp = -2 })},
-	"Produce after a gap: NONE":       {"sequence/seed/1", hidesError(kerr.OutOfOrderSequenceNumber)},
-	"Produce with an old epoch: NONE": {"sequence/seed/3", hidesError(kerr.InvalidProducerEpoch)},
-	"TxnOffsetCommit with an old epoch: NONE": {"sequence/seed/2", responseBug(func(resp *kmsg.TxnOffsetCommitResponse) {
-		if p := &resp.Topics[0].Partitions[0]; p.ErrorCode == kerr.InvalidProducerEpoch.Code {
-			p.ErrorCode = 0
+	"Produce after a gap: NONE":                  {"sequence/seed/1", hidesError(kerr.OutOfOrderSequenceNumber)},
+	"Produce with an old epoch: NONE":            {"sequence/seed/3", hidesError(kerr.InvalidProducerEpoch)},
+	"TxnOffsetCommit with an old epoch: NONE":    {"sequence/seed/2", hidesFencedOffsets},
+	"Produce of a fenced producer: NONE":         {"sequence/seed/201", hidesError(kerr.InvalidProducerEpoch)},
+	"TxnOffsetCommit of a fenced producer: NONE": {"sequence/seed/204", hidesFencedOffsets},
+	"commit of a transaction that the broker has aborted: NONE": {"sequence/seed/202", responseBug(func(resp *kmsg.EndTxnResponse) {
+		if resp.ErrorCode != kerr.ConcurrentTransactions.Code {
+			resp.ErrorCode = 0
 		}
 	})},
+	"last stable offset reaches the high watermark: LSO 0": {"sequence/seed/201", delaysTimeouts(60_000)},
+	"the first member hears of the rebalance: NONE": {"sequence/seed/201",
+		responseBug(func(resp *kmsg.HeartbeatResponse) { resp.ErrorCode = 0 })},
+	"LeaveGroup: UNKNOWN_MEMBER_ID": {"sequence/seed/201",
+		responseBug(func(resp *kmsg.LeaveGroupResponse) { resp.ErrorCode = kerr.UnknownMemberID.Code })},
 	"records that the retries added: a copy": {"sequence/seed/13", forgetsProducers},
 	"base offset of a new batch: 0":          {"sequence/written/4", produceBug(func(p *kmsg.ProduceResponseTopicPartition) { p.BaseOffset = 0 })},
 	"log start offset, in ./0: 0": {"sequence/written/1",
@@ -114,6 +128,66 @@ func TestEachCheckOfASequenceSaysNo(t *testing.T) {
 				t.Error(text)
 			}
 		})
+	}
+}
+
+// keepsHighest raises each offset that a group commits to the highest one that it was sent before.
+func keepsHighest(inTransactions bool) plantedBug {
+	highest := map[string]int64{}
+	keep := func(offset *int64, raise bool, key ...any) {
+		name := fmt.Sprint(key...)
+		highest[name] = max(highest[name], *offset)
+		if raise {
+			*offset = highest[name]
+		}
+	}
+	return requestBug(func(req *kmsg.OffsetCommitRequest) {
+		p := &req.Topics[0].Partitions[0]
+		keep(&p.Offset, !inTransactions, req.Group, p.Partition)
+	}).and(requestBug(func(req *kmsg.TxnOffsetCommitRequest) {
+		p := &req.Topics[0].Partitions[0]
+		keep(&p.Offset, inTransactions, req.Group, p.Partition)
+	}))
+}
+
+func TestASequenceFindsAnIgnoredLowerOffset(t *testing.T) {
+	for id, inTransactions := range map[string]bool{"sequence/seed/203": false, "sequence/seed/207": true} {
+		wantText(t, disruptedRun{always: keepsHighest(inTransactions)}.want(t, conformance.Fail, id), "actual      committed offset")
+		disruptedRun{}.want(t, conformance.Pass, id)
+	}
+}
+
+// reversesEndTxn turns one decision into the other while a group has this number of members.
+func reversesEndTxn(commit bool, members int) plantedBug {
+	joined := map[string]bool{}
+	return plantedBug{request: func(req kmsg.Request) bool {
+		switch req := req.(type) {
+		case *kmsg.JoinGroupRequest:
+			if req.MemberID != "" {
+				joined[req.MemberID] = true
+			}
+		case *kmsg.LeaveGroupRequest:
+			delete(joined, req.Members[0].MemberID)
+		case *kmsg.EndTxnRequest:
+			if len(joined) == members {
+				req.Commit = !commit
+			}
+		}
+		return false
+	}}
+}
+
+// The group has one member while it waits for SyncGroup, and two while it waits for JoinGroup.
+func TestEachDecisionCountsInEachPhaseOfARebalance(t *testing.T) {
+	for _, tt := range []struct {
+		commit  bool
+		members int
+		seed    string
+	}{{true, 1, "201"}, {false, 1, "202"}, {true, 2, "201"}, {false, 2, "206"}} {
+		phase := []string{1: "CompletingRebalance", 2: "PreparingRebalance"}[tt.members]
+		for _, id := range []string{"txn/offset/7", "sequence/seed/" + tt.seed} {
+			wantText(t, disruptedRun{always: reversesEndTxn(tt.commit, tt.members)}.want(t, conformance.Fail, id), phase)
+		}
 	}
 }
 
@@ -221,7 +295,7 @@ func TestANewSeedLeavesOnlyADoubt(t *testing.T) {
 		for _, d := range []disruptedRun{{always: bug, explore: time.Nanosecond}, {always: bug}} {
 			var ids []string
 			if d.explore == 0 {
-				ids = []string{"sequence/seed/201"}
+				ids = []string{"sequence/seed/1001"}
 			}
 			r, err := d.run(t, ids...)
 			if err != nil || len(r.Results) == 0 || r.Count(conformance.Fail) > 0 || len(r.Results[0].Oracle) > 0 {

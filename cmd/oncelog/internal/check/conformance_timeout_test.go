@@ -29,7 +29,7 @@ var beforeKafka25 = responseBug(func(resp *kmsg.ApiVersionsResponse) {
 
 // Kafka before 2.5 looks for timed-out transactions only once a minute.
 func TestOnlyAnOldBrokerMayAbortAMinuteLate(t *testing.T) {
-	for _, id := range []string{"txn/timeout/1", "txn/timeout/2", "txn/timeout/3", "crash/timeout/1"} {
+	for _, id := range []string{"txn/timeout/1", "txn/timeout/2", "txn/timeout/3", "crash/timeout/1", "sequence/seed/201"} {
 		t.Run(id, func(t *testing.T) {
 			var d disruptedRun
 			if strings.HasPrefix(id, "crash/") {
