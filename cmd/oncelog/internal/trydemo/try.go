@@ -145,7 +145,8 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.DurationVar(&f.Timeout, "timeout", time.Minute,
 		"give up a run after this long; slow programs get longer by default, and a long pause does not count")
 	flags.DurationVar(&f.Budget, "budget", plan.DefaultBudget,
-		"begin no more runs after this long; above 2m, go on after the default plan, which has no limit without this flag")
+		"time limit for starting runs; more than 2m also tries further failures (default: run the whole plan)")
+	flags.Lookup("budget").DefValue = "0" // the help must not show a limit that does not apply
 	flags.StringVar(&f.DeadLetterTopic, "dead-letter-topic", "",
 		"give the program's share group this dead-letter `TOPIC`, with copies of the records; or name the one that the program writes and reads")
 	flags.BoolVar(&f.BadRecords, "bad-records", false,
