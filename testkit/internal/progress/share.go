@@ -14,7 +14,8 @@ import (
 
 // acknowledged returns, for each partition, the first offset that the share group has not finished. The start offset
 // that its coordinator has stored is the one from before the last acknowledgement, as in Kafka. A lag of 0 corrects
-// that on any broker; oncelog also lists the finished ranges after the start.
+// that on any broker; oncelog also lists the finished ranges after the start. On Apache Kafka, a group is therefore done only at a
+// lag of 0, which transactions and compaction can prevent.
 func (r *Reading) acknowledged(ctx context.Context) (map[Place]int64, error) {
 	at := map[Place]int64{}
 	ends, err := r.admin.ListEndOffsets(ctx, r.Topics...) // first, so that later records count as unacknowledged
