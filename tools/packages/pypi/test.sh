@@ -10,7 +10,7 @@ tools=$CACHE/python
 "$tools/bin/ruff" check --no-cache --config pyproject.toml . ../runners "$examples" "$root/examples/shipping"
 "$tools/bin/ruff" format --no-cache --config pyproject.toml --check . ../runners "$examples" "$root/examples/shipping"
 "$tools/bin/mypy" --cache-dir "$scratch/mypy" oncelog hatch_build.py "$root/examples/shipping/shipping.py"
-"$tools/bin/python" -B -m pytest -q -p no:cacheprovider test_hatch_build.py
+"$tools/bin/python" -B -m pytest -q -p no:cacheprovider test_hatch_build.py test_reference.py
 
 grep '==' requirements.txt >"$scratch/constraints"
 export PIP_CONSTRAINT=$scratch/constraints
@@ -47,10 +47,12 @@ fi
 "${wheel[@]}"
 "$works"
 pip install pytest-xdist confluent-kafka
-"$here/readme.sh" & # these two wait most of the time
+"$here/readme.sh" & # these three wait most of the time
 readme=$!
 "$here/services.sh" &
 services=$!
+python "$here/reference.py" &
+reference=$!
 cp "$here"/tests/*.py "$examples/test_again.py" .
 mutual_tls .
 { grep '^import' test_billing.py; snippet python Python faults.md; } >test_lost_response.py
@@ -85,3 +87,4 @@ sed -i.old 's/topic=receipts/topic=reciepts/' test_lost_response.py
 fails 'never happened: no request matched' pytest test_lost_response.py
 wait "$readme"
 wait "$services"
+wait "$reference"
