@@ -55,7 +55,7 @@ func (c *clients) serveProcessor(ctx context.Context, w http.ResponseWriter, que
 // newProcessor returns a processor for the parameters results and txid. With a txid, it has aborted its predecessor's open transaction.
 func (c *clients) newProcessor(ctx context.Context, query url.Values, options []kgo.Opt) (p *processor, err error) {
 	p = &processor{results: query.Get("results"), finished: make(chan struct{}, 1), mu: iomutex.New()}
-	options = append(options, kgo.DisableAutoCommit(), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchMaxBytes(maxResult))
+	options = append(options, kgo.DisableAutoCommit(), kgo.ProducerBatchMaxBytes(maxResult))
 	if query.Get("txid") == "" {
 		p.client, err = c.newClient(options...)
 		return p, err
@@ -136,6 +136,7 @@ func (p *processor) process(ctx context.Context) error {
 			return p.fail(err)
 		}
 	}
+	allowCreation(ctx, p.client, p.results)
 	result := &kgo.Record{Topic: p.results, Key: p.record.Value, Value: fmt.Appendf(nil, "result of offset %d", p.record.Offset)}
 	if err := p.client.ProduceSync(ctx, result).FirstErr(); err != nil {
 		return p.fail(err)

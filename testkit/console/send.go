@@ -74,6 +74,8 @@ type SentRecord struct {
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"` // -1 if it is unknown
 	Error     string `json:"error,omitempty"`
+
+	isFenced bool // Error says that the transaction cannot continue
 }
 
 // check validates the request, and returns an error that describes the first problem.
@@ -132,7 +134,7 @@ func (c *clients) serveSend(w http.ResponseWriter, r *http.Request) {
 }
 
 // send produces the requested records, in a transaction if req specifies one, and returns the results. If the cached
-// producer has stale metadata of a deleted topic, send replaces it and retries once.
+// producer has stale metadata, as of a deleted topic, send replaces it and retries once.
 func (c *clients) send(ctx context.Context, req *Send) (Sent, error) {
 	size := int64(req.Count * len(req.Value))
 	if req.Key != nil {
@@ -144,42 +146,42 @@ func (c *clients) send(ctx context.Context, req *Send) (Sent, error) {
 	}
 	defer c.sendingBytes.Release(size)
 	records := req.records(func() uint64 { return c.sent.Add(1) })
-	for again := false; ; again = true {
-		p, err := c.producer(producerKind{req.Acks, req.Idempotent, req.Transaction != ""})
+	if req.Transaction != "" && !req.NewTransaction {
+		isOrphan, err := c.hasOrphan(ctx)
 		if err != nil {
 			return Sent{}, err
 		}
-		var sent Sent
-		if req.Transaction != "" {
-			sent, err = p.sendInTransaction(ctx, records, req.Transaction, req.NewTransaction && !again)
-		} else {
-			sent.Records, sent.outdated = p.send(ctx, records)
-		}
-		if !sent.outdated || again || err != nil {
-			return sent, err
-		}
-		p.drop()
-		for _, r := range records {
-			r.Partition = req.Partition // the client had chosen one
+		if isOrphan {
+			return Sent{}, errOrphan
 		}
 	}
+	sent, err := c.attempt(ctx, req, records, req.NewTransaction)
+	if !sent.outdated || err != nil {
+		return sent, err
+	}
+	for _, r := range records {
+		r.Partition = req.Partition // the client had chosen one
+	}
+	return c.attempt(ctx, req, records, false)
 }
 
-// serveEnd handles POST /api/records/commit and /api/records/abort. It ends the transaction that an earlier POST
-// /api/records left open.
-func (c *clients) serveEnd(w http.ResponseWriter, r *http.Request) {
-	end := r.PathValue("end")
-	if end != "commit" && end != "abort" {
-		fail(w, http.StatusNotFound, "no such address: end a transaction with /api/records/commit or /api/records/abort")
-		return
+// attempt produces the records of req with the cached producer, and drops that if it is outdated.
+func (c *clients) attempt(ctx context.Context, req *Send, records []*kgo.Record, mustBegin bool) (sent Sent, err error) {
+	p, err := c.acquire(producerKind{req.Acks, req.Idempotent, req.Transaction != ""}, req.Topic)
+	if err != nil {
+		return Sent{}, err
 	}
-	c.serveSent(w, r, func(ctx context.Context) (Sent, error) {
-		p, err := c.producer(producerKind{acks: "all", idempotent: true, transactional: true})
-		if err != nil {
-			return Sent{}, err
-		}
-		return p.sendInTransaction(ctx, nil, end, false)
-	})
+	defer p.release()
+	p.prepare(ctx, req.Topic)
+	if req.Transaction != "" {
+		sent, err = p.sendInTransaction(ctx, records, req.Transaction, mustBegin)
+	} else {
+		sent.Records, sent.outdated = p.send(ctx, records)
+	}
+	if sent.outdated {
+		p.drop()
+	}
+	return sent, err
 }
 
 // serveSent calls send with a timeout and responds with its result as JSON, or with 409 if it fails. It responds with
@@ -204,8 +206,8 @@ func (c *clients) serveSent(w http.ResponseWriter, r *http.Request, send func(co
 }
 
 // send produces the records and waits for the result of each. If ctx ends first, it closes the client, which is the
-// only way to cancel records in flight. outdated reports that all records failed because the brokers do not know the
-// topic, so the client's metadata may be stale.
+// only way to cancel records in flight. outdated reports that all records failed because their topic or partition is
+// unknown, so the client's metadata may be stale.
 func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []SentRecord, outdated bool) {
 	done := make(chan kgo.ProduceResults, 1)
 	go func() { done <- p.client.ProduceSync(ctx, records...) }()
@@ -226,7 +228,11 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 		sent[i] = SentRecord{Value: shorten(r.Value), Partition: r.Partition, Offset: r.Offset}
 		if err := byRecord[r]; err != nil {
 			sent[i].Offset, sent[i].Error = -1, errorText(err, r)
+			sent[i].isFenced = isFenced(err)
 			if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
+				unknown++
+				p.noteLostTopic()
+			} else if isUnknownPartition(err) {
 				unknown++
 			}
 			if errors.Is(err, kerr.MessageTooLarge) {
@@ -242,49 +248,9 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 	return sent, unknown > 0 && unknown == len(records)
 }
 
-// sendInTransaction produces records in the producer's open transaction, which it begins if necessary. end is "commit",
-// "abort", or "open" to leave the transaction open. If a record failed, it always aborts. If mustBegin is set and a transaction is
-// open, it sends nothing, and reports that the producer is outdated.
-func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record, end string, mustBegin bool) (sent Sent, err error) {
-	if err := p.txnMu.LockContext(ctx); err != nil {
-		return Sent{}, errors.New("the transaction is still waiting for the response to an earlier request: try again later")
-	}
-	defer p.txnMu.Unlock()
-	begins := !p.open
-	if mustBegin && !begins {
-		return Sent{outdated: true}, nil
-	}
-	if begins {
-		if len(records) == 0 {
-			return Sent{}, fmt.Errorf("the console has no open transaction to %s: it may have timed out", end)
-		}
-		if err := p.client.BeginTransaction(); err != nil {
-			p.drop()
-			return Sent{}, fmt.Errorf("the transaction could not begin: %w; send again to start another", err)
-		}
-		p.open = true
-	}
-	sent.Transaction = "open"
-	sent.Records, sent.outdated = p.send(ctx, records)
-	sent.outdated = sent.outdated && begins // otherwise a new producer would lose the transaction's earlier records
-	if slices.ContainsFunc(sent.Records, func(r SentRecord) bool { return r.Error != "" }) {
-		end = "abort" // a partial transaction must not commit
-	}
-	if end == "open" {
-		return sent, nil
-	}
-	p.open = false
-	if err := p.client.EndTransaction(ctx, kgo.TransactionEndTry(end == "commit")); err != nil {
-		p.drop() // the next producer gets a new epoch, which aborts this transaction
-		sent.Transaction = ""
-		isExplained := slices.ContainsFunc(sent.Records, func(r SentRecord) bool { return strings.HasSuffix(r.Error, fencedAdvice) })
-		if !isExplained {
-			sent.Error = fmt.Sprintf("the broker did not %s the transaction: %s", end, errorText(err, nil))
-		}
-		return sent, nil
-	}
-	sent.Transaction = map[string]string{"commit": "committed", "abort": "aborted"}[end]
-	return sent, nil
+// isUnknownPartition reports whether the client has refused a record because its metadata lacks the record's partition.
+func isUnknownPartition(err error) bool {
+	return strings.HasPrefix(err.Error(), "invalid record partitioning choice")
 }
 
 // SizeLimit describes the limit of a topic that has rejected a batch with MESSAGE_TOO_LARGE.
@@ -299,7 +265,11 @@ func SizeLimit(ctx context.Context, client *kgo.Client, topic string) string {
 	return fmt.Sprintf("topic %s takes no batch larger than its %s, which cannot be read", topic, name)
 }
 
-const fencedAdvice = "The transaction timed out, or a newer producer has taken its place. Send again to start another"
+// isFenced reports whether err means that the producer's transaction has ended without it.
+func isFenced(err error) bool {
+	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidTxnState) ||
+		errors.Is(err, kerr.InvalidProducerIDMapping)
+}
 
 // errorText returns a message for the user about a produce or transaction error, with advice where possible. r is the
 // failed record, or nil.
@@ -307,11 +277,14 @@ func errorText(err error, r *kgo.Record) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):
 		return "no response arrived in time, so the client gave up. The broker may have stored the record all the same"
-	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.InvalidTxnState), errors.Is(err, kerr.InvalidProducerIDMapping):
-		return fmt.Sprintf("%v %s", err, fencedAdvice)
+	case isFenced(err):
+		return fmt.Sprintf("%v The transaction timed out, or a newer producer has taken its place. Send again to start another", err)
 	case r != nil && errors.Is(err, kerr.UnknownTopicID):
 		return fmt.Sprintf("topic %s was deleted after the producer had begun to use it. Send again", r.Topic)
-	case r != nil && strings.HasPrefix(err.Error(), "invalid record partitioning choice"):
+	case r != nil && errors.Is(err, kerr.UnknownTopicOrPartition):
+		const advice = "Send again if the brokers create topics automatically"
+		return fmt.Sprintf("topic %s does not exist (%s). %s", r.Topic, kerr.UnknownTopicOrPartition.Message, advice)
+	case r != nil && isUnknownPartition(err):
 		return fmt.Sprintf("topic %s has no partition %d: choose another, or any", r.Topic, r.Partition)
 	}
 	return err.Error()

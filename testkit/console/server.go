@@ -116,7 +116,7 @@ type Server struct {
 	lastRead *State            // the newest during which no broker changed its state; guarded by viewMu, and kept when the server is idle
 	ledgers  map[place]*ledger // guarded by viewMu, and kept when the server is idle
 	surveyor *surveyor         // guarded by viewMu, like view
-	changes  atomic.Uint64     // counts the requests that may have changed the cluster
+	changes  atomic.Uint64     // counts the requests after which no earlier survey may be used
 }
 
 // A cachedState is a State encoded as JSON, with its time.
@@ -160,8 +160,7 @@ func New(cfg Config) *Server {
 	}
 	var records http.Handler
 	if cfg.Records != nil {
-		s.clients = newClients(cfg.Records, s.cfg.Text)
-		s.clients.holds = cfg.Holds
+		s.clients = newClients(&s.cfg)
 		records = s.clients.handler()
 	}
 	for _, path := range []string{"/api/records", "/api/records/", "/api/topics"} {

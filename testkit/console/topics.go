@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/internal/exactjson"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 const (
@@ -76,8 +79,32 @@ func (c *clients) create(ctx context.Context, req NewTopic) error {
 		configs["cleanup.policy"] = new("compact")
 	}
 	created, err := admin.CreateTopic(ctx, req.Partitions, -1, configs, req.Topic) // -1: the brokers' default
-	if err != nil && created.ErrMessage != "" {
-		return fmt.Errorf("%s: %w", created.ErrMessage, err)
+	return WithBrokerMessage(err, created.ErrMessage)
+}
+
+// WithBrokerMessage returns an error that wraps err. Its text is a broker's message and the name of err's code. Without a
+// message or a code, it returns err.
+func WithBrokerMessage(err error, message string) error {
+	code, hasCode := errors.AsType[*kerr.Error](err)
+	if !hasCode || message == "" {
+		return err
 	}
-	return err
+	return brokerError{fmt.Sprintf("%s (%s)", strings.TrimSuffix(message, "."), code.Message), err}
+}
+
+type brokerError struct {
+	text  string
+	cause error
+}
+
+func (e brokerError) Error() string { return e.text }
+func (e brokerError) Unwrap() error { return e.cause }
+
+// allowCreation lets the brokers create a topic if it is missing, as the first send of an application does. A client that may do
+// so itself would also bring back each topic that it has used, and that the user has deleted since.
+func allowCreation(ctx context.Context, client *kgo.Client, topic string) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.AllowAutoTopicCreation = true
+	protocol.Append(&request.Topics).Topic = &topic
+	_, _ = request.RequestWith(ctx, client) // the send that follows waits for the brokers, and reports a topic that is still missing
 }

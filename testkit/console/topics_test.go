@@ -12,6 +12,10 @@ func TestATopicThatExistsIsNotCreatedAgain(t *testing.T) {
 	if _, status, text := d.post("/api/topics", lesson); status != http.StatusNoContent {
 		t.Fatalf("the first request: %d %s", status, text)
 	}
+	const taken = `{"error":"topic \"lesson\" was not created: Topic 'lesson' already exists (TOPIC_ALREADY_EXISTS)"}` + "\n"
+	if _, _, text := d.post("/api/topics", `{"topic":"lesson","partitions":1,"only_new":true}`); text != taken {
+		t.Errorf("only_new: %s", text)
+	}
 	d.breaks("error api=CreateTopics code=POLICY_VIOLATION")
 	if _, status, text := d.post("/api/topics", lesson); status != http.StatusNoContent {
 		t.Errorf("the second request sent CreateTopics: %d %s", status, text)

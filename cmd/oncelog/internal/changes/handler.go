@@ -24,6 +24,7 @@ import (
 
 	"github.com/oncelog/oncelog/internal/exactjson"
 	"github.com/oncelog/oncelog/internal/library"
+	"github.com/oncelog/oncelog/testkit/console"
 )
 
 const (
@@ -147,7 +148,7 @@ func topicError(verb, topic string, err error, message string) error {
 	case errors.Is(firstCause(err), kerr.LeaderNotAvailable):
 		return fmt.Errorf("%s topic %s: one of its partitions has no leader", verb, topic)
 	case message != "":
-		return fmt.Errorf("%s topic %s: %s: %w", verb, topic, message, err)
+		return fmt.Errorf("%s topic %s: %w", verb, topic, console.WithBrokerMessage(err, message))
 	}
 	return fmt.Errorf("%s topic %s: %w", verb, topic, firstCause(err))
 }
