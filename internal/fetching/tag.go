@@ -59,6 +59,16 @@ type Range struct {
 	Last  int64 `json:"last"`
 }
 
+// SkipFinished returns the first offset from start on that is in none of the sorted ranges, and the ranges after it. The stored
+// start offset of a share group lags behind its acknowledgements.
+func SkipFinished(start int64, finished []Range) (int64, []Range) {
+	for len(finished) > 0 && finished[0].First <= start {
+		start = max(start, finished[0].Last+1)
+		finished = finished[1:]
+	}
+	return start, finished
+}
+
 // Ask adds oncelog's empty tagged field to a request, which asks the broker for the extra information in its response.
 func Ask(tags *kmsg.Tags) { tags.Set(tag, nil) }
 

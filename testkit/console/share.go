@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/fetching"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -48,7 +49,9 @@ func (n *node) queryShare(ctx context.Context, ids []string) error {
 func (n *node) queryShareOffsets(ctx context.Context, ids []string) error {
 	request := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	for _, id := range ids {
-		protocol.Append(&request.Groups).GroupID = id // and no topics, which means all
+		asked := protocol.Append(&request.Groups)
+		asked.GroupID = id // and no topics, which means all
+		fetching.Ask(&asked.UnknownTags)
 	}
 	response, err := request.RequestWith(ctx, n)
 	if err != nil {
@@ -63,7 +66,10 @@ func (n *node) queryShareOffsets(ctx context.Context, ids []string) error {
 					g.ErrorCode = cmp.Or(g.ErrorCode, p.ErrorCode)
 					continue
 				}
-				g.Offsets = append(g.Offsets, Offset{TopicAndPart: TopicAndPart{Topic: t.Topic, Partition: p.Partition}, Committed: p.StartOffset, Lag: p.Lag})
+				finished, _ := fetching.Response[[]fetching.Range](&p.UnknownTags) // only oncelog reports them
+				start, _ := fetching.SkipFinished(p.StartOffset, finished)
+				at := TopicAndPart{Topic: t.Topic, Partition: p.Partition}
+				g.Offsets = append(g.Offsets, Offset{TopicAndPart: at, Committed: start, Lag: p.Lag})
 			}
 		}
 		sortOffsets(g)

@@ -103,6 +103,29 @@ func TestTheRecordsOfAShareGroup(t *testing.T) {
 	})
 }
 
+// The stored start offset of a share group lags behind its acknowledgements, but the console's does not.
+func TestAShareGroupStartsAfterItsFinishedRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		succeed(t, r.broker.EnsureTopic(t.Context(), "orders", 1))
+		writer := connect(t, r.client()...)
+		succeed(t, sharegroup.Configure(t.Context(), writer, "billing", map[string]string{sharegroup.OffsetReset: "earliest"}))
+		writeTo(t, writer, 0, 4)
+		worker := connect(t, r.client(kgo.ShareGroup("billing"), kgo.ConsumeTopics("orders"))...)
+		for accepted := 0; accepted < 4; {
+			for _, record := range worker.PollFetches(t.Context()).Records() {
+				record.Ack(kgo.AckAccept)
+				accepted++
+			}
+		}
+		succeed(t, worker.FlushAcks(t.Context()))
+		worker.Close()
+		if offsets := fetchJSON[console.GroupOverview](t, r.page, "/api/group?name=billing").Offsets; offsets[0].Committed != 4 {
+			t.Errorf("the offsets are %+v, want the start offset 4", offsets)
+		}
+	})
+}
+
 // A share group member that the console runs acquires, accepts, releases and rejects records on HTTP commands. Invalid
 // commands, such as an accept after the lock has expired, get an error status.
 func TestAWorkerIsDriven(t *testing.T) {

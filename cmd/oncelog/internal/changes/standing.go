@@ -67,8 +67,7 @@ func standings(ctx context.Context, client *kgo.Client, group string, topics []s
 	return all, nil
 }
 
-// addShareOffsets sets Offset and Finished in all. The stored start offset of a share group lags behind its
-// acknowledgements, so it is moved past the finished offsets that follow it.
+// addShareOffsets sets Offset and Finished in all.
 func addShareOffsets(ctx context.Context, client *kgo.Client, group string, all map[place]*Standing) error {
 	request := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	asked := protocol.Append(&request.Groups)
@@ -91,11 +90,8 @@ func addShareOffsets(ctx context.Context, client *kgo.Client, group string, all 
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 					return err
 				}
-				s.Offset = p.StartOffset
-				s.Finished, _ = fetching.Response[[]fetching.Range](&p.UnknownTags)
-				for len(s.Finished) > 0 && s.Finished[0].First <= s.Offset {
-					s.Offset, s.Finished = max(s.Offset, s.Finished[0].Last+1), s.Finished[1:]
-				}
+				finished, _ := fetching.Response[[]fetching.Range](&p.UnknownTags)
+				s.Offset, s.Finished = fetching.SkipFinished(p.StartOffset, finished)
 			}
 		}
 	}
