@@ -2,7 +2,7 @@
 import { h, make, show } from '../dom.js'
 import { ask } from '../server.js'
 import { attemptIn, button, choice, conclude, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
-import { counted } from './glance.js'
+import { counted, number } from './glance.js'
 import { overview, refresh } from './nav.js'
 import { dayOf, timeOf } from './text.js'
 
@@ -46,9 +46,10 @@ export async function moveGroup(name) {
 
   function draw({ moves, request, error, canUndo }) {
     const skips = error ? 0 : sum(moves, 'skips'), action = dialog.querySelector('.submit')
+    const back = skips > 0 && sum(moves, 'repeats') > 0 ? `, and go back by ${number(sum(moves, 'repeats'))}` : ''
     show(preview, error ? h('p', { class: 'bad' }, error.message) : [effect(moves, request, canUndo), table(moves)])
     preview.classList.remove('stale')
-    action.textContent = skips > 0 ? `Skip ${counted(skips, 'offset')}` : 'Move the offsets'
+    action.textContent = skips > 0 ? `Skip ${counted(skips, 'offset')}${back}` : 'Move the offsets'
     action.className = skips > 0 ? 'submit danger' : 'submit main'
   }
 
