@@ -189,6 +189,15 @@ func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
 	return &Schema{Kind: s.Kind, language: chosen, references: s.references}, nil
 }
 
+// UnknownField names a field of a Protobuf record that the schema does not have, and that Decode therefore leaves out. It returns
+// "" if there is none, if the payload cannot be decoded, and for other kinds.
+func (s *Schema) UnknownField(payload []byte) string {
+	if file, ok := s.language.(*protobuf.Schema); ok {
+		return file.UnknownField(payload)
+	}
+	return ""
+}
+
 // DecodeWithDates is like Decode, but writes Avro's dates, times and timestamps in the form of ISO 8601, which Encode also
 // accepts. It returns nil if the schema has none of these types.
 func (s *Schema) DecodeWithDates(payload []byte) ([]byte, error) {

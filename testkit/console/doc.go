@@ -6,6 +6,7 @@
 //	GET  /api/state             a State: everything as it is now, or was up to 200 ms ago; see also State.Stale
 //	GET  /api/batches           ?topic=&partition=&before= returns up to 40 batches that begin before an offset, oldest first
 //	GET  /api/overview          an Overview: all topics, groups and subjects with their counts, up to a second old
+//	                            unless ?fresh=true
 //	GET  /api/topic?name=       a TopicOverview with partitions, settings and groups; /api/group?name= returns a GroupOverview
 //	                            with members and offsets, and /api/subject?name=&version= a SubjectOverview with its schema
 //	GET  /api/history           ?topic=&partition=&offset= returns a record's producer, its copies, its transaction, and which

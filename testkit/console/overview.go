@@ -72,7 +72,16 @@ func requiredParameter(r *http.Request, name string) (string, error) {
 	return r.URL.Query().Get(name), nil
 }
 
-func (s *Server) overview(r *http.Request) (any, error) { return s.Overview(r.Context()) }
+func (s *Server) overview(r *http.Request) (any, error) {
+	switch r.URL.Query().Get("fresh") {
+	case "true":
+		s.changes.Add(1)
+	case "", "false":
+	default:
+		return nil, badRequest{errors.New("fresh must be true or false")}
+	}
+	return s.Overview(r.Context())
+}
 
 // Overview returns the topics, groups and subjects of the cluster, as GET /api/overview does.
 func (s *Server) Overview(ctx context.Context) (*Overview, error) {

@@ -296,6 +296,11 @@ func TestSubjectsAndErrorsOfTheOverview(t *testing.T) {
 		if s.ID != 7 || s.Type != "JSON" || s.Schema != "{}" || len(s.Versions) != 2 || s.Compatibility != "" {
 			t.Errorf("%+v", s)
 		}
+		fetchJSON[console.Overview](t, page, "/api/overview")
+		responses["/subjects"] = `["b", "a/1", "new"]`
+		if w := get(page, "/api/overview?fresh=true"); !strings.Contains(w.Body.String(), `"new"`) {
+			t.Errorf("a fresh overview lacks a new subject: %s", w.Body)
+		}
 		clear(responses)
 		if o := fetchJSON[console.Overview](t, page, "/api/overview"); o.Registry != "failed" || !strings.Contains(o.Warnings[0], "forbidden") {
 			t.Errorf("%+v", o)
@@ -304,7 +309,7 @@ func TestSubjectsAndErrorsOfTheOverview(t *testing.T) {
 			t.Errorf("%+v", o)
 		}
 		for path, want := range map[string]int{
-			"topic": 400, "topic?name=none": 404, "group?name=none": 404, "subject?name=a": 404, "subject?name=..": 400,
+			"overview?fresh=1": 400, "topic": 400, "topic?name=none": 404, "group?name=none": 404, "subject?name=a": 404, "subject?name=..": 400,
 			"subject?name=a&version=x": 400, "history?topic=a&partition=0&offset=0": 404,
 		} {
 			if w := get(r.page, "/api/"+path); w.Code != want {

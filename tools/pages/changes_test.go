@@ -214,6 +214,29 @@ func TestAGroupIsMovedBackAnHour(t *testing.T) {
 	}
 }
 
+// The button names both directions of a move, and an error stays in sight below a long preview.
+func TestAMoveInBothDirections(t *testing.T) {
+	t.Parallel()
+	b := dev(t, "--topic", "orders:24")
+	record := func(partition int32) *kgo.Record { return &kgo.Record{Partition: partition, Value: []byte("a")} }
+	store(t, b, record(1), record(1), record(1))
+	printed(t, b, "group", "seek", "billing", "orders", "--to", "end")
+	store(t, b, record(0))
+	tb := open(t, browse(t), b.Console+"/#view=records&group=billing", looks[2])
+	tb.do(t, chromedp.EmulateViewport(laptopWidth, laptopHeight))
+	tb.press(t, "Read again or skip")
+	tb.dialogSays(t, "What to do")
+	tb.fillIn(t, "What to do", "offset")
+	tb.fillIn(t, "Offset", "1")
+	tb.untilText(t, "dialog .submit", "Skip 1 offset")
+	if got := eval[string](t, tb, `document.querySelector('dialog .submit').innerText`); got != "Skip 1 offset, and go back by 2" {
+		t.Errorf("the button says %q", got)
+	}
+	printed(t, b, "group", "seek", "billing", "orders", "--to", "2", "-p", "1")
+	tb.hit(t, "dialog .submit")
+	tb.showsError(t, "has moved", "move-both-ways")
+}
+
 // When the console page moves a group back to a time that the group has not reached yet, it changes nothing, so that no
 // unread record is skipped.
 func TestReadingAgainNeverSkips(t *testing.T) {

@@ -155,6 +155,36 @@ func TestAnEditedRecordKeepsItsProtobufMessage(t *testing.T) {
 	}
 }
 
+// An edit is refused if it would lose a Protobuf field, and a record that gets a schema id keeps no header that names another one.
+func TestAnEncodedRecordLosesNothingAndNamesOneSchema(t *testing.T) {
+	t.Parallel()
+	c := newChanger(t, "--topic", "events:1", "--schema-registry=127.0.0.1:0")
+	file := filepath.Join(t.TempDir(), "events.proto")
+	const proto = `syntax = "proto3"; message Event { int64 id = 1; repeated Event parts = 3; }`
+	if err := os.WriteFile(file, []byte(proto), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.run(`{"id": 1}`, "produce", "events", "--schema", file)
+	const prefix = "\x00\x00\x00\x00\x01\x00"
+	quoted := func(stored string) string { return `"` + base64.StdEncoding.EncodeToString([]byte(stored)) + `"` }
+	for _, unknown := range []string{"\x08\x01\x12\x03new", "\x1a\x02\x10\x07"} { // in the record, and in one of its parts
+		for _, like := range []string{quoted(prefix + unknown), quoted(unknown) + `, "like_header": ` + quoted(prefix)} {
+			c.call("POST /api/record", `{"topic": "events", "value": {"text": "{}", "like": `+like+`}}`, 400, "field 2 of Event")
+		}
+	}
+	headers := `"headers": [{"key": "__value_schema_id", "value": {"base64": ` + quoted(prefix) + `}}, {"key": "__key_schema_id"}]`
+	for i, sent := range []struct{ value, want string }{
+		{`"subject": "events-value"`, "__key_schema_id"},
+		{`"like": ` + quoted(prefix), "__key_schema_id"},
+		{`"like": "", "like_header": ` + quoted(prefix), "__value_schema_id"},
+	} {
+		c.call("POST /api/record", `{"topic": "events", "value": {"text": "{}", `+sent.value+`}, `+headers+`}`, 200, "")
+		if got := c.stored("events", i+2)[i+1].Headers; len(got) == 0 || got[0].Key != sent.want {
+			t.Errorf("%s: the headers are %q, want %s first", sent.value, got, sent.want)
+		}
+	}
+}
+
 func TestThePageCopiesOnlyTheChosenCommittedRecords(t *testing.T) {
 	t.Parallel()
 	c := newChanger(t, "--topic", "orders:1")

@@ -10,7 +10,10 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
@@ -22,15 +25,7 @@ const maxListed = 10
 
 // Decode converts a record to JSON. The payload begins with the indexes of its message in the file.
 func (s *Schema) Decode(payload []byte) ([]byte, error) {
-	file, err := s.linked()
-	if err != nil {
-		return nil, err
-	}
-	of, rest, err := file.messageAt(payload)
-	if err != nil {
-		return nil, err
-	}
-	record, err := newBudget(file.types).unmarshal(of, rest, 1)
+	file, record, err := s.unmarshal(payload)
 	if err != nil {
 		return nil, err
 	}
@@ -41,6 +36,39 @@ func (s *Schema) Decode(payload []byte) ([]byte, error) {
 	var compact bytes.Buffer // the library adds spaces at random places
 	err = json.Compact(&compact, text)
 	return compact.Bytes(), err
+}
+
+// UnknownField names a field of a record that the schema does not have, such as "field 2 of shop.Order". It returns "" if there is
+// none, or if the payload cannot be decoded.
+func (s *Schema) UnknownField(payload []byte) (name string) {
+	file, record, err := s.unmarshal(payload)
+	if err != nil {
+		return ""
+	}
+	visit := func(at protopath.Values) error {
+		if at.Index(-1).Step.Kind() != protopath.UnknownAccessStep {
+			return nil
+		}
+		number, _, _ := protowire.ConsumeTag(at.Index(-1).Value.Bytes())
+		name = fmt.Sprintf("field %d of %s", number, at.Index(-2).Value.Message().Descriptor().FullName())
+		return protorange.Terminate
+	}
+	_ = protorange.Options{Stable: true, Resolver: file.types}.Range(record.ProtoReflect(), visit, nil) // it returns only errors of visit
+	return name
+}
+
+// unmarshal returns the compiled schema, and the message in a record's payload.
+func (s *Schema) unmarshal(payload []byte) (*linkedFile, proto.Message, error) {
+	file, err := s.linked()
+	if err != nil {
+		return nil, nil, err
+	}
+	of, rest, err := file.messageAt(payload)
+	if err != nil {
+		return nil, nil, err
+	}
+	record, err := newBudget(file.types).unmarshal(of, rest, 1)
+	return file, record, err
 }
 
 // messageAt returns the message type that the indexes at the start of payload select, and the rest of the payload. They

@@ -154,12 +154,19 @@ func (s *server) recordOf(ctx context.Context, req *NewRecord) (record *kgo.Reco
 		if err != nil {
 			return nil, badRequest("header %q: %w", h.Key, err)
 		}
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: cmp.Or(string(h.KeyBase64), h.Key), Value: value})
+		name := cmp.Or(string(h.KeyBase64), h.Key)
+		if name == "__key_schema_id" && req.Key.getsSchemaID() || name == "__value_schema_id" && req.Value.getsSchemaID() {
+			continue // with this header, a deserializer takes the id for a part of the payload
+		}
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: value})
 	}
 	return record, nil
 }
 
 func (c *Content) hasSchema() bool { return c.Subject != "" || c.Message != "" || c.Like != nil }
+
+// getsSchemaID reports whether the encoded content begins with the id of its schema. c may be nil.
+func (c *Content) getsSchemaID() bool { return c != nil && c.hasSchema() && c.LikeHeader == nil }
 
 // bytesOf returns the bytes of a record's key (if key is true) or value, encoded with a schema if c names one. It
 // returns nil for a nil c, and a non-nil empty slice for empty text.

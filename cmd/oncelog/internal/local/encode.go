@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/changes"
@@ -37,9 +38,9 @@ func encoderOf(registry http.Handler, own auth.Client) changes.Encoder {
 // encodeForHeader encodes content with the schema that the header content.LikeHeader names. The result has neither the
 // schema's id nor Protobuf's message indexes, because both are in the header.
 func encodeForHeader(ctx context.Context, client *serde.Client, at serde.Place, content *changes.Content) ([]byte, error) {
-	found, indexes, err := client.Resolve(ctx, at, content.LikeHeader, []byte{})
+	found, stored, err := client.Resolve(ctx, at, content.LikeHeader, content.Like)
 	if err == nil {
-		found, err = found.WithMessageOf(indexes)
+		found, err = like(found, stored)
 	}
 	if err != nil {
 		return nil, err
@@ -77,7 +78,16 @@ func schemaOf(ctx context.Context, client *serde.Client, at serde.Place, content
 	id := int(int32(binary.BigEndian.Uint32(content.Like[1:])))
 	found, err := client.Schema(ctx, at, id)
 	if err == nil {
-		found, err = found.WithMessageOf(content.Like[header:])
+		found, err = like(found, content.Like[header:])
 	}
 	return found, id, err
+}
+
+// like returns the schema that encodes an edit of a stored payload. It fails if the payload has a field that its JSON cannot have.
+func like(found *schema.Schema, payload []byte) (*schema.Schema, error) {
+	if field := found.UnknownField(payload); field != "" {
+		return nil, fmt.Errorf("an edit would lose %s, which its schema does not have: "+
+			"edit its bytes in hex, or choose the schema of a subject to send it without that field", field)
+	}
+	return found.WithMessageOf(payload)
 }

@@ -10,8 +10,8 @@ import { partitionField } from './partition.js'
 
 const maxHeaders = 1000 // the server's limit
 
-// loadOverview asks the server, because the polled overview can lack a topic that has just been created.
-const loadOverview = () => ask('GET', 'api/overview')
+// loadOverview asks the server, because the polled overview can lack a topic or a subject that has just been created.
+const loadOverview = () => ask('GET', 'api/overview?fresh=true')
 
 // sendNew opens the dialog for a new record.
 export async function sendNew(topic) {
@@ -22,7 +22,9 @@ export async function sendNew(topic) {
 export async function sendAgain(record) {
   const cluster = await loadOverview(), source = sourceOf(record)
   const origin = originOf(record, cluster.topics.map(topic => topic.name)), notes = []
-  if (origin) notes.push(`This looks like a dead letter from ${origin.topic}, by ${origin.evidence}. It will be sent there.`)
+  if (origin) notes.push(`This looks like a dead letter from ${origin.topic}, by ${origin.evidence}.`)
+  if (origin) notes.push(origin.isMissing ? 'That topic does not exist: create it, or choose another one.' : 'It will be sent there.')
+  if (origin?.isMissing) cluster.topics.unshift({ name: origin.topic, partitions: 1 }) // the server refuses it
   notes.push('Its consumers will get it as a new record, even if they have processed it before.')
   if (source) {
     record = await ask('GET', `api/record?${new URLSearchParams(source)}`).catch(error => {
@@ -94,7 +96,8 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
 
   const place = row(labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition.select, { class: 'narrow' }))
   const editors = [key.element, value.element, headers.element]
-  const fields = [notes.length && paragraph({}, notes.join(' ')), place, partition.note, ...editors, without]
+  const warning = cluster.registry === 'failed' && paragraph({ class: 'note' }, 'The schemas cannot be listed, so JSON is sent as text.')
+  const fields = [notes.length && paragraph({}, notes.join(' ')), warning, place, partition.note, ...editors, without]
   const waiting = 'Sending… The record may be stored even if you close this dialog.'
   const dialog = openDialog({ title, fields, action: 'Send', submit, waiting })
   value.field.focus()

@@ -14,14 +14,14 @@ const conventions = [
 
 const headerOf = (record, name) => record.headers?.find(header => header.key === name)?.value?.text
 
-// originOf returns the existing topic that a record seems to come from, and what suggests it, or null.
+// originOf returns the topic that a record seems to come from, and what suggests it, or null. It prefers one of the existing topics.
+// Only a header can name a topic that is missing.
 export function originOf(record, topics) {
-  for (const [name] of conventions) {
-    const topic = headerOf(record, name)
-    if (topics.includes(topic) && topic !== record.topic) return { topic, evidence: `its header ${name}` }
-  }
+  const isOther = ({ topic }) => topic && topic !== record.topic
+  const named = conventions.map(([name]) => ({ topic: headerOf(record, name), evidence: `its header ${name}` })).filter(isOther)
   const topic = record.topic.replace(/^(dlq|dlt)[._-]|[._-](dlq|dlt|dead[._-]?letters?)$/i, '')
-  return topic !== record.topic && topics.includes(topic) ? { topic, evidence: 'the name of its topic' } : null
+  const all = [...named, { topic, evidence: 'the name of its topic' }].filter(isOther)
+  return all.find(origin => topics.includes(origin.topic)) ?? (named[0] ? { ...named[0], isMissing: true } : null)
 }
 
 /**

@@ -23,8 +23,14 @@ function fromHex(text, name) {
   return btoa(digits.replace(/../g, pair => String.fromCharCode(parseInt(pair, 16))))
 }
 
+// textOf returns the text of a stored part. Binary data has one if it is text in another encoding, such as Latin-1, or compressed.
+const textOf = part => part.format !== 'bytes' ? part.text : isWholeText(part.readable) ? part.readable.text : ''
+
+const isWholeText = form => Boolean(form) && form.format !== 'bytes' && !form.cut
+
 // isPlain reports whether a stored part is text that a schema could encode.
-const isPlain = part => ['text', 'json'].includes(part?.format) && part.size > 0 && !part.cut
+const isPlain = part =>
+  !part.cut && (['text', 'json'].includes(part.format) || part.format === 'bytes' && part.readable?.format === 'json' && !part.readable.cut)
 
 // shortField returns a text field with the height of its text, up to a few lines. An input element would drop line breaks.
 function shortField(text, attributes) {
@@ -49,10 +55,15 @@ export function partEditor(name, part, subjects, home) {
     : shortField(part?.text ?? '', { placeholder: isNullIfEmpty && 'none' })
   const message = make(h('input', { placeholder: 'the first one' })), messageField = labeled('Protobuf message', message)
   let model = part // the stored part whose schema the format 'like' uses
-  const text = fill(field, part?.text ?? ''), untouched = field.value
+  let text = fill(field, part?.text ?? ''), untouched = field.value
   let offered = first // the format that the user has not chosen
 
+  // update also shows a stored part in the chosen format, unless the user has edited it.
   function update() {
+    if (part && !part.cut && field.value === untouched) {
+      text = fill(field, format.value === 'hex' ? hexOf(atob(part.base64 ?? '')) : textOf(part))
+      untouched = field.value
+    }
     field.disabled = format.value === 'null'
     field.readOnly = Boolean(part?.cut)
     messageField.hidden = !subjects.some(subject => format.value === `subject ${subject.name}` && /protobuf/i.test(subject.type))
@@ -72,12 +83,12 @@ export function partEditor(name, part, subjects, home) {
   }
 
   // follow chooses the usual schema of a topic for a new or a plain text, unless the user has chosen a format.
-  let chosen = part !== undefined && !isPlain(part)
+  let chosen = part ? !isPlain(part) : first === 'null'
   format.addEventListener('change', () => { chosen = true })
   function follow(topic) {
     if (chosen) return
     const subject = `subject ${topic}-${name.toLowerCase()}`
-    format.value = offered = topic !== home && formats.some(([value]) => value === subject) ? subject : 'text'
+    format.value = offered = topic !== home && formats.some(([value]) => value === subject) ? subject : first
     update()
   }
 
