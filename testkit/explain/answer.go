@@ -19,6 +19,8 @@ type Answer struct {
 	Do    string `json:"do,omitempty"`    // advice, if there is any
 	Error string `json:"error,omitempty"` // why the question could not be answered
 	Sent  *Sent  `json:"sent,omitempty"`  // to whom a record was sent
+	// RetryUnknown is set if the text says of a record that the events do not show whether its client retried.
+	RetryUnknown bool `json:"retry_unknown,omitempty"`
 }
 
 // Write writes the text and the advice to w. It escapes unprintable characters, because names in the text come from clients.
@@ -37,6 +39,8 @@ type narrator struct {
 	library library.Library // of the client that the advice is for
 	text    []string
 	do      string
+
+	retryUnknown bool // see Answer
 }
 
 // addf appends a formatted sentence to the answer.
@@ -52,7 +56,7 @@ func (n *narrator) advise(what string) {
 }
 
 func (n *narrator) answer() Answer {
-	return Answer{Text: strings.Join(n.text, " "), Do: n.library.Reword(n.do)}
+	return Answer{Text: strings.Join(n.text, " "), Do: n.library.Reword(n.do), RetryUnknown: n.retryUnknown}
 }
 
 // timeOf formats the time of an event for a sentence, as timeAt does.

@@ -202,6 +202,7 @@ func (n *narrator) noRetry(unknown string) {
 	if unknown == "" {
 		n.addf("The events show no retry that was stored.")
 	} else {
+		n.retryUnknown = true
 		n.addf("Whether the client retried is not known: %s.", strings.TrimSuffix(unknown, "."))
 	}
 }

@@ -31,7 +31,7 @@ func TestThePageShowsHowOftenARecordWasSent(t *testing.T) {
 	tb := open(t, browse(t), b.Console+"/#view=records&topic=orders&record=orders:0@0", looks[2])
 	for selector, text := range map[string]string{
 		`[data-key=":audit"] .good`: "was sent it once", `[data-key=":audit"]`: "to audit-<img src=x> at",
-		`[data-key=":billing"] .bad`: "was sent it 3 times", `[data-key=":billing"]`: "billing-2 left the group before it committed",
+		`[data-key=":billing"] .bad`: "was sent it at least 3 times", `[data-key=":billing"]`: "billing-2 left the group before it committed",
 		`[data-key=":mailer"] .bad`: "was never sent it", `[data-key=":mailer"]`: "began at offset 1",
 	} {
 		tb.untilText(t, "[data-history=groups] "+selector, text)

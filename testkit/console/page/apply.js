@@ -183,7 +183,7 @@ function begin(state, g, e) {
 }
 
 // complete fills a state that was built from events with data from today's state that events lack and that has not changed:
-// the replica assignments and the records of batches.
+// the replica assignments, and the records and copies of batches. An older batch gets its copies unless a leader may have replaced it.
 export function complete(state, today) {
   state.software ||= today.software
   for (const topic of state.topics) {
@@ -196,6 +196,7 @@ export function complete(state, today) {
       for (const b of p.batches) {
         const same = now.batches.find(x => x.base === b.base && x.leader_epoch === b.leader_epoch)
         if (same) Object.assign(b, { records: same.records, crc: same.crc, copies: same.copies, checked: same.checked })
+        else if (b.last < p.hw || b.leader_epoch === now.leader_epoch) b.copies ??= now.doubled?.find(d => d.base === b.base)?.copies
       }
     }
   }

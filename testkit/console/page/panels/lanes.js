@@ -179,10 +179,11 @@ export function lane(view, log, width, stage = null) {
     label: `${p.name}: ${hasAllBatches(log) ? plural(log.batches.length, 'batch', 'batches') : 'some of its batches'}${offsets}`,
   })
   const first = boxes.slice(omitted).find(box => box.base !== undefined)?.base ?? (omitted > 0 ? Math.min(end, p.leo) : p.start)
-  const canTurn = !stage && canTurnBefore(view, log, first)
+  const canTurnTo = (/** @type {number} */ base) => !stage && canTurnBefore(view, log, base)
+  const canTurn = canTurnTo(first)
   const head = [
     stage ? stage.title : titleOf(view, p),
-    (omitted > 0 || canTurn) && omission(p, omitted, first, canTurn),
+    (omitted > 0 || canTurn) && omission(p, omitted, first, canTurnTo),
     (canTurn || turns > 0) && pager(p, canTurn ? first : null, turns),
   ]
   return h('div', attributes, head.some(Boolean) && h('div', { 'data-key': 'title' }, head), drawing, !stage && sources(view, p))
@@ -193,19 +194,19 @@ const link = (action, argument, label, more) =>
   h('button', { type: 'button', class: 'plain', 'data-key': action, 'data-do': action, 'data-arg': argument, ...more }, label)
 
 /**
- * omission says which boxes of a log are not drawn. The number of duplicates among them leads to the newest one.
+ * omission says which boxes of a log are not drawn. The number of duplicates among them leads to the newest one, if the page can show it.
  * @param {Log} p
  * @param {number} boxes those that the page has
  * @param {number} first the first offset that is drawn
- * @param {boolean} canTurn
+ * @param {(base: number) => boolean} canTurnTo reports whether the page can show the batches before an offset
  */
-function omission(p, boxes, first, canTurn) {
+function omission(p, boxes, first, canTurnTo) {
   const earlier = hasAllBatches(p) ? plural(boxes, 'earlier batch', 'earlier batches') : 'earlier batches'
   const { doubled = [] } = p
   const newest = doubled.findLast(b => b.base < first)
   const copies = p.counts.duplicates - copiesIn(doubled.filter(b => b.base >= first))
   const text = plural(copies, 'duplicate')
-  const duplicates = newest && canTurn ? link('turnTo', `${p.name}/${newest.base + 1}`, text) : text
+  const duplicates = newest && canTurnTo(newest.base + 1) ? link('turnTo', `${p.name}/${newest.base + 1}`, text) : text
   return h(
     'p',
     { class: 'soft omitted' },

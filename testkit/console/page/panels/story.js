@@ -70,8 +70,10 @@ function batch(view, p, b) {
   const known = [p.leader_epoch, b.outcome, b.last < p.hw, b.last < p.lso, view.resent(p, b), copies, shared].join()
   const about = `${p.topic}:${p.partition}@${!view.store.live.saved && b.copies ? b.copies[0].offset : b.base}`
   const said = view.store.at === null || view.mark(p, b) ? why(view.store, view.chosen, about, known) : null
+  // The console remembers a duplicate longer than the brokers keep the events from which the server explains it.
+  const isForgotten = (b.copies || view.copied(p, b) > 0) && said?.retry_unknown
   return [
-    words(short(view, p, b), said),
+    words(short(view, p, b), isForgotten ? null : said),
     login({ client: writerOf(p, b), principal: userOf(p, b) }),
     b.records && h('ol', { class: 'records' }, b.records.map(r => h('li', {}, h('span', { class: 'soft' }, `${r.offset} `), r.key && h('b', {}, `${r.key} `), r.value))),
     fold([{ ...b, records: undefined, copies: view.twin(p, b)?.at }]),

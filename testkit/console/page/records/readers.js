@@ -69,8 +69,9 @@ function deliveryOf(group, sent) {
   const [style, words] = group ? readingOf(group) : ['note', 'may or may not have been sent it']
   const committed = group?.type !== 'share' && ['passed', 'past', 'began_past'].includes(group?.state)
   const outcome = !group || group.state === 'unknown' ? '' : `, and ${committed ? readings.past[1] : words}`
+  const often = sent?.times === 2 ? 'twice' : `${number(sent?.times ?? 0)} times`
   switch (sent?.state) {
-    case 'again': return [sent.group ? 'bad' : '', `was sent it ${sent.times === 2 ? 'twice' : `${number(sent.times)} times`}${outcome}`]
+    case 'again': return [sent.group ? 'bad' : '', `was sent it at least ${often}${outcome}`]
     case 'once': return [committed ? 'good' : group ? style : '', `was sent it once${outcome}`]
     case 'never': return ['bad', 'was never sent it']
     case 'not-yet': return ['note', 'has not been sent it yet']
