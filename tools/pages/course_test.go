@@ -346,6 +346,40 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 	}
 }
 
+// A lesson says that requests are held, and its end is in sight on a phone, below which the user has pressed the last button.
+func TestTheLastLessonOnAPhone(t *testing.T) {
+	t.Parallel()
+	tb := open(t, browse(t), dev(t, "--brokers", "3", "--faults").HTTP+"/#view=logs", looks[2])
+	l := learner{t, tb}
+	l.press("More faults", "Hold requests")
+	tb.until(t, patience, "the hold", `document.querySelector('#faults [aria-pressed=true]')`)
+	tb.do(t, chromedp.EmulateViewport(390, 700))
+	eval[any](t, tb, `location.hash = 'lesson=failures', 0`)
+	tb.until(t, patience, "the lesson's log", `document.querySelector('#lanes [data-partition^="lesson-"]')`)
+	t.Run("hold", func(t *testing.T) {
+		learner{t, tb}.hint("Hold requests is still on")
+		tb.screenshot(t, filepath.Join(pictures(t), "lesson-held.png"))
+		tb.press(t, "End the hold")
+		tb.until(t, lessonTime, "no hint", `!document.querySelector('.hint')`)
+	})
+	await[int](t, tb, `fetch('/api/faults', { method: 'DELETE' }).then(response => response.status)`)
+	l.press("Send")
+	l.steps(1)
+	l.on(t, l.leader(t), "Kill")
+	l.steps(2)
+	l.press("Send")
+	l.steps(3)
+	eval[any](t, tb, `{ // whichever broker was killed, the user has scrolled as far as for the last one
+		document.querySelector('[data-node="3"] .sheet').scrollIntoView()
+		Array.from(document.querySelectorAll('#cluster button')).find(button => button.innerText === 'Start again').click()
+	} 0`)
+	tb.until(t, lessonTime, "the last step and Next in sight", `['.todo li:last-child', '.onward .main'].every(selector => {
+		const element = document.querySelector(selector), box = element?.getBoundingClientRect()
+		return box && element.contains(document.elementFromPoint(box.left + box.width / 2, box.top + box.height / 2))
+	})`)
+	tb.screenshot(t, filepath.Join(pictures(t), "lesson-done-on-a-phone.png"))
+}
+
 // The course ends with three programs that exist, and whose recorded verdicts are not the ones that their commands expect.
 func TestTheCourseEndsWithFaultyPrograms(t *testing.T) {
 	t.Parallel()

@@ -13,12 +13,15 @@ import { remember } from '../link.js'
 import { inTab, program, reach } from '../reach.js'
 import { plural, short } from '../words.js'
 import { actions as consuming, consumers, makeRoom, running, stopAll } from './consumers.js'
+import { isStep } from './faults.js'
 import { actions as processing, crashes, holding, processor } from './processor.js'
 import { answers, choices, forget, reading } from './sending.js'
 import { actions as working, activities, workers } from './workers.js'
 
 const ending = { id: 'repair', name: 'Repair three programs', shows: [] } // follows the lessons, and needs no broker
 const pages = [...lessons, ending]
+
+const heldHint = '*Hold requests* is still on, so each send waits. Press *End the hold*.'
 
 const longestName = 18 // characters of a record on an arrow
 
@@ -85,8 +88,17 @@ function follow(page, store) {
   store.onChange(() => {
     if (unread) unread = !focused()
     prepare(page, store)
+    revealEnd()
   })
   store.onEnd(end)
+}
+
+// revealEnd scrolls once to the end of a lesson with the cards of brokers. On a phone, its steps stay above them only until it is done.
+function revealEnd() {
+  const buttons = document.querySelector('[data-lesson][data-done] .onward')
+  if (!buttons || !current?.lesson.shows.includes('cluster') || current.isRevealed) return
+  current.isRevealed = true
+  buttons.scrollIntoView({ block: 'end' })
 }
 
 // end stops the latest lesson if one of its topics was deleted. topic is '' after a restart or a reset.
@@ -174,7 +186,7 @@ export function draw(view, page) {
   if (facts) advance(facts, view.store)
   const done = current.step === lesson.steps.length
   if (done) note(lesson)
-  const hint = current.error || !done && hintOf(facts, view)
+  const hint = current.error || !done && (page.rules.some(isStep) ? heldHint : hintOf(facts, view))
   if (hint) current.wasHinted = true
   if (current.wasHinted && facts && hasChanged(facts)) current.said = '' // it may no longer be true when the hint goes
   return h('div', { class: 'lesson', 'data-key': lesson.id, 'data-lesson': lesson.id, 'data-done': done },
@@ -266,8 +278,9 @@ function feedback(lesson, hint, done) {
 }
 
 function onward(lesson, page, done) {
-  const following = pages[pages.indexOf(lesson) + 1]
+  const following = pages[pages.indexOf(lesson) + 1], hold = lesson !== ending && !done && page.rules.find(isStep)
   return [
+    hold && h('button', { type: 'button', class: 'main', 'data-do': 'heal', 'data-arg': hold.id, 'data-key': 'hold' }, 'End the hold'),
     Boolean(current.error) && h('button', { type: 'button', class: 'main', 'data-do': 'beginAgain', 'data-key': 'again' }, 'Begin again'),
     !page.only && following && h('a', { class: done ? 'button main' : 'button', href: `#lesson=${following.id}`, 'data-key': 'next' }, done ? `Next: ${following.name}` : 'Skip'),
     page.demos.some(d => d.name === lesson.demo) && h('button', { type: 'button', 'data-do': 'demo', 'data-arg': lesson.demo, 'data-key': 'demo', title: 'A demo shows it step by step. Close it to come back.' }, 'See it in slow motion'),

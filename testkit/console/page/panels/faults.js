@@ -108,7 +108,7 @@ function sentence(r) {
 // isOfOtherLesson reports whether a lesson is open, and a rule is for the topic of an earlier one.
 const isOfOtherLesson = (view, r) => Boolean(view.scene) && view.isOld(/ topic=(\S+)/.exec(r.rule)?.[1])
 
-const isStep = r => r.rule === stepping
+export const isStep = r => r.rule === stepping
 
 // spent reports whether a rule has reached its number of hits.
 function spent(r) {
