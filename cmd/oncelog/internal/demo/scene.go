@@ -34,7 +34,7 @@ type Plan struct {
 	Effect        string // the effect of processing a record, such as "charged"; if empty, only the log is checked
 
 	Partitions int32             // 0 means one
-	Replicas   int16             // 0 means the brokers' default
+	Replicas   int16             // 0 means the default of Scene.replicationFactor
 	On         []int32           // the brokers for the replicas of its one partition; if nil, the cluster chooses
 	Configs    map[string]string // of the topic
 	Quiet      bool              // report no steps for single records, because there are too many
@@ -139,8 +139,18 @@ func (sc *Scene) createNow(ctx context.Context, name string, configs map[string]
 	if len(sc.plan.On) > 0 {
 		return sc.createOn(ctx, name, configs)
 	}
-	created, err := kadm.NewClient(sc.stage.plain).CreateTopic(ctx, max(sc.plan.Partitions, 1), cmp.Or(sc.plan.Replicas, -1), configs, name)
+	created, err := kadm.NewClient(sc.stage.plain).CreateTopic(ctx, max(sc.plan.Partitions, 1), sc.replicationFactor(), configs, name)
 	return errors.Join(err, created.Err)
+}
+
+// replicationFactor returns that of the scene's topics, or -1 for the brokers' default. On brokers in this process, a demo
+// that needs one broker gets one replica. On a slow device, a leader would otherwise reject writes whenever its followers are late,
+// and the scene would show losses that its faults have not caused.
+func (sc *Scene) replicationFactor() int16 {
+	if sc.plan.Replicas == 0 && sc.stage.inside != nil && sc.stage.demo.Needs.Brokers == 1 {
+		return 1
+	}
+	return cmp.Or(sc.plan.Replicas, -1)
 }
 
 // createOn creates a topic with one partition whose replicas are on the brokers in Plan.On.
