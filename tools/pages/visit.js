@@ -12,6 +12,21 @@ window.visit ??= (() => {
   const cells = row => all('td', row).map(words)
   const newestBoxes = 3 // as in visit_report_test.go
 
+  /**
+   * isInSight reports whether the first line of an element is in the window, and nothing covers it.
+   * @param {HTMLElement} element
+   */
+  function isInSight(element) {
+    const { left, top } = element.getBoundingClientRect(), inset = 12
+    return [2, inset].every(down => element.contains(document.elementFromPoint(left + inset, top + down)))
+  }
+
+  /** unseen returns the errors that are not in sight. An open dialog covers all but its own. */
+  function unseen() {
+    const errors = all('[role=alert], .answers .bad', all('dialog[open]')[0])
+    return errors.filter(e => words(e) && e.checkVisibility() && !isInSight(e)).map(words)
+  }
+
   let changing = 0 // the number of requests that change something and have no response yet
   const realFetch = window.fetch
   window.fetch = async (path, options) => {
@@ -100,17 +115,18 @@ window.visit ??= (() => {
         dialog: words(all('dialog[open]')[0]), trouble: words(all('#trouble')[0]),
         answer: words(all('.answers li')[0]), refused: all('.answers li')[0]?.classList.contains('bad') ?? false,
         partial: all('#story .partial').length > 0, chosen: chosen(), retried: all('#lanes [data-resent]').map(valueOf),
-        doubled: Number(all('#counts [data-doubled]')[0]?.dataset.doubled ?? 0), rows: rows(),
+        doubled: Number(all('#counts [data-doubled]')[0]?.dataset.doubled ?? 0), rows: rows(), unseen: unseen(),
       }
     },
 
     /**
-     * press clicks the last visible and enabled control whose words begin with a name, and reports whether there is one.
+     * press scrolls to the last visible and enabled control whose words begin with a name, clicks it, and reports whether there is one.
      * @type {(scope: string, name: string, clicks: number) => boolean}
      */
     press(scope, name, clicks) {
       const matches = control => name === '' || `${words(control)} `.startsWith(`${name} `)
       const control = all(scope).findLast(e => e.checkVisibility() && isEnabled(e) && matches(e))
+      if (clicks > 0) control?.scrollIntoView({ block: 'nearest' })
       for (let i = 0; control && i < clicks; i++) control.dispatchEvent(new MouseEvent('click', { bubbles: true, cancelable: true }))
       return Boolean(control)
     },

@@ -28,6 +28,7 @@ type commandReport struct {
 	Links []string
 	Rules []reportedRule
 
+	topics     []reportedTopic  // without the internal ones
 	records    []reportedRecord // of a read_uncommitted consumer, with the markers
 	readable   []reportedRecord // of a read_committed consumer
 	partitions []struct {
@@ -43,6 +44,10 @@ type commandReport struct {
 		ID    string `json:"transactional_id"`
 		State string
 	}
+}
+
+type reportedTopic struct {
+	Name string `json:"topic"`
 }
 
 type reportedRule struct {
@@ -94,7 +99,7 @@ func (v *visit) askCommands() (*commandReport, error) {
 		return r, err
 	}
 	var running sync.WaitGroup
-	var errs [5]error
+	var errs [6]error
 	ask := func(i int, into any, args ...string) {
 		running.Go(func() { errs[i] = v.decode(into, append(args, "-b", r.bootstrap(), "--timeout", "3s")...) })
 	}
@@ -103,6 +108,7 @@ func (v *visit) askCommands() (*commandReport, error) {
 	ask(2, &r.commits, "group", "describe", visitGroup, "-o", "json")
 	ask(3, &r.transactions, "txn", "list", "-o", "json")
 	ask(4, &r.readable, "consume", topic, "-e", "--json", "--schema-registry", "none")
+	ask(5, &r.topics, "topic", "list", "-o", "json")
 	running.Wait()
 	return r, errors.Join(errs[:]...)
 }

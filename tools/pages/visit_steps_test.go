@@ -37,6 +37,9 @@ var visitSteps = []visitStep{
 	{2, atAnyTime, (*visit).restart},
 	{2, (*commandReport).responds, (*visit).reset},
 	{1, (*commandReport).hasTopic, (*visit).deleteByCommand},
+	{3, (*commandReport).responds, (*visit).useOtherTopics},
+	{3, (*commandReport).allowsHold, (*visit).reloadDuringHeldSend},
+	{3, (*commandReport).hasTopic, (*visit).failInDialog},
 	{3, atAnyTime, (*visit).changeRules},
 	{2, (*commandReport).hasTopic, (*visit).produce},
 	{2, (*commandReport).hasTopic, (*visit).seek},
@@ -84,16 +87,9 @@ func (v *visit) hasRecord(prefix string) bool {
 	return slices.ContainsFunc(v.report.records, func(r reportedRecord) bool { return strings.HasPrefix(r.Value, prefix) })
 }
 
-func (v *visit) send() {
-	idempotent, transaction, kind := oneOf(v, true, false), oneOf(v, "", "", "", "commit", "abort", "open", "open"), "plain"
-	if transaction != "" {
-		idempotent, kind = true, "txn"
-	}
-	value, partition := v.newValue(kind), "-1"
-	if v.report.hasTopic() {
-		partition = strconv.Itoa(v.random.IntN(len(v.report.partitions)))
-	}
-	v.tell("fill in the value %s, the partition %s, idempotent %t, the transaction %q", value, partition, idempotent, transaction)
+// fillSend fills in the form of the view of logs. The topic may exist from now on.
+func (v *visit) fillSend(topic, value, partition string, idempotent bool, transaction string) {
+	v.tell("fill in %s, the value %s, the partition %s, idempotent %t, the transaction %q", topic, value, partition, idempotent, transaction)
 	v.unfold("#sending button[aria-expanded]", "More options")
 	v.fill("Topic", topic)
 	v.fill("Value", value+"{n}")
@@ -101,7 +97,27 @@ func (v *visit) send() {
 	v.fill("Transaction", "")
 	v.fill("Idempotent", idempotent)
 	v.fill("Transaction", transaction)
+	v.created[topic] = true
+}
+
+func (v *visit) send() { v.sendIn(oneOf(v, "", "", "", "commit", "abort", "open", "open")) }
+
+// sendIn sends a record with a choice of the field Transaction.
+func (v *visit) sendIn(transaction string) {
+	idempotent, kind := oneOf(v, true, false), "plain"
+	if transaction != "" {
+		idempotent, kind = true, "txn"
+	}
+	value, partition := v.newValue(kind), "-1"
+	if v.report.hasTopic() {
+		partition = strconv.Itoa(v.random.IntN(len(v.report.partitions)))
+	}
+	v.fillSend(topic, value, partition, idempotent, transaction)
 	v.press("#sending button", "Send", v.clicks())
+	if v.isOrphan && transaction != "" {
+		v.expect("no record, and the advice to abort", func(s visitScreen) bool { return s.advisesAbort() && !v.hasRecord(value) })
+		return
+	}
 	mayFail := v.isDoomed && transaction != ""
 	v.isDoomed = v.isDoomed && !mayFail
 	v.expect("the record, and a response", func(s visitScreen) bool {
@@ -112,23 +128,91 @@ func (v *visit) send() {
 	})
 }
 
+// advisesAbort reports whether the page has refused to continue a transaction without its producer.
+func (s visitScreen) advisesAbort() bool { return s.Refused && strings.Contains(s.Answer, "abort it") }
+
 func (v *visit) endTransaction() {
-	button := oneOf(v, "Commit", "Commit", "Abort", "Expire", "Bump epoch")
+	v.endWith(oneOf(v, "Commit", "Commit", "Abort", "Expire", "Bump epoch"))
+}
+
+func (v *visit) endWith(button string) {
+	wasOrphan := v.isOrphan
 	v.isDoomed = button == "Expire" || button == "Bump epoch"
 	v.unfold("#faults button[aria-expanded]", "More faults")
 	v.fill("Which transactional id", pageTransaction)
 	v.press("#sending button, #faults button", button, v.clicks())
+	if wasOrphan && button == "Commit" {
+		v.expect("the advice to abort", func(s visitScreen) bool { return s.advisesAbort() && v.report.stateOfPage() == "Ongoing" })
+		return
+	}
 	v.expect("the end of the transaction, without an error", func(s visitScreen) bool {
 		state := v.report.stateOfPage()
-		if strings.Contains(s.Answer, "is open") {
+		switch {
+		case strings.Contains(s.Answer, "is open"):
 			return false
-		}
-		switch button {
-		case "Commit", "Abort":
+		case button == "Abort" && wasOrphan:
+			return state == "Empty" && !s.Refused
+		case button == "Commit" || button == "Abort":
 			return state == "Complete"+button && !s.Refused
 		}
 		return state == "CompleteAbort" || state == "Empty"
 	})
+}
+
+// allowsHold reports whether a rule that holds requests is the only one that a send meets.
+func (r *commandReport) allowsHold() bool { return r.hasTopic() && len(r.waiting()) == 0 }
+
+// reloadDuringHeldSend leaves a transaction open, and reloads while a rule holds its next record. That ends the producer.
+func (v *visit) reloadDuringHeldSend() {
+	for !v.isOrphan && (v.isDoomed || !v.report.hasOpenTransaction()) {
+		v.sendIn("open")
+		v.settle()
+	}
+	if !v.isOrphan {
+		v.effect = nil
+		v.run("", "fault", "add", "hold", "api=Produce", "times=all", "-b", v.HTTP)
+		v.fillSend(topic, v.newValue("txnHeld"), "0", true, "open")
+		v.press("#sending button", "Send", 1)
+		v.press("#held button", "", 0)
+		v.reload()
+		v.run("", "fault", "clear", "-b", v.HTTP)
+		v.isOrphan = true
+	}
+	if button := oneOf(v, "Abort", "Abort", "Commit", ""); button != "" {
+		v.endWith(button)
+	}
+}
+
+// useOtherTopics sends to two new topics, and deletes each. A send to a new topic makes the producer ask for all that it has used.
+func (v *visit) useOtherTopics() {
+	idempotent := oneOf(v, true, false)
+	for _, letter := range "ab" {
+		name := fmt.Sprintf("other%d%c", len(v.history), letter)
+		v.fillSend(name, "other", "-1", idempotent, "")
+		v.press("#sending button", "Send", 1)
+		v.waitFor(func() *disagreement {
+			answer := v.look(v.tab).Answer
+			return lacks(strings.Contains(answer, "stored in "+name), "action", "the send has the result: "+answer)
+		})
+		v.run("", "topic", "delete", name, "-b", v.report.bootstrap())
+		delete(v.created, name)
+	}
+}
+
+// failInDialog sends an invalid value from a dialog that its headers can make taller than the window.
+func (v *visit) failInDialog() {
+	v.showRecords(topic)
+	v.press("#topic-head button", "Send a record", 1)
+	for range 2 + v.random.IntN(5) {
+		v.press("dialog button", "Add a header", 1)
+	}
+	v.fill("Value format", "hex")
+	v.fill("Value", "no digits")
+	v.press("dialog button", "Send", 1)
+	v.expect("an error", func(s visitScreen) bool { return strings.Contains(s.Dialog, "must be pairs of hex digits") })
+	v.settle()
+	v.press("dialog button", "Cancel", 1)
+	v.effect = nil
 }
 
 func (v *visit) pressFault() {
@@ -221,6 +305,7 @@ func (v *visit) deleteOnPage() {
 		return
 	}
 	v.isDoomed = v.isDoomed || v.report.hasOpenTransaction()
+	delete(v.created, topic)
 	v.press("#topic-head button", "Delete", 1)
 	v.press("dialog button", "Delete the topic", v.clicks())
 	v.expect("no topic", func(s visitScreen) bool { return s.Dialog == "" && !v.report.hasTopic() })
@@ -271,16 +356,21 @@ func (v *visit) restart() {
 	v.tell("restart oncelog, with its data: %t", keeps)
 	v.stop()
 	v.restartedAt = len(v.history)
+	v.isOrphan = keeps // until the commands show no open transaction
 	if !keeps {
 		v.dir = v.TempDir()
 	}
 	v.startOncelog()
 }
 
-func (v *visit) reset() { v.run("", "reset", "-b", v.HTTP) }
+func (v *visit) reset() {
+	v.created[topic] = true // by --topic
+	v.run("", "reset", "-b", v.HTTP)
+}
 
 func (v *visit) deleteByCommand() {
 	v.isDoomed = v.isDoomed || v.report.hasOpenTransaction()
+	delete(v.created, topic)
 	v.run("", "topic", "delete", topic, "-b", v.report.bootstrap())
 }
 

@@ -41,6 +41,8 @@ const (
 	agreeTime        = 20 * time.Second       // by a stopwatch; the view of records polls, and a paused broker causes timeouts
 	mostAgreeTime    = 25 * time.Second       // by the clock
 	reportAge        = 500 * time.Millisecond // after which the commands run again, while the page disagrees with them
+
+	laptopWidth, laptopHeight = 1366, 650 // of the window on a small laptop
 )
 
 //go:embed visit.js
@@ -90,6 +92,9 @@ type visit struct {
 	effect   func(visitScreen) *disagreement // checks the result of the current step
 	sentOnce []string                        // the values of records that were sent without a fault
 	isDoomed bool                            // the page's transactional producer is fenced, or has lost its topic
+	isOrphan bool                            // the page's open transaction has lost its producer
+	created  map[string]bool                 // the topics that a step has created or sent to since their last deletion
+	answer   string                          // of the last send before the current step, from which the user may have scrolled away
 
 	restartedAt int // the length of history at the last restart
 }
@@ -103,6 +108,7 @@ type visitScreen struct {
 	Dialog, Plan, Submitted string // the open dialog, its preview, and that at the last press
 	Trouble, Answer         string
 	Refused                 bool     // the answer is an error
+	Unseen                  []string // the errors that are covered, or outside the window
 	Partial                 bool     // the list of events says that it can lack older ones
 	Chosen                  string   // the batch whose details are open
 	Retried                 []string // the values that are marked as sent again
@@ -123,6 +129,7 @@ func lacks(ok bool, kind, text string) *disagreement {
 
 func newVisit(t *testing.T, browser context.Context, seed uint64) *visit {
 	v := &visit{T: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0)), port: freePorts(t, 3), dir: t.TempDir(), browser: browser}
+	v.created = map[string]bool{}
 	v.startOncelog()
 	v.cached = withCachedFiles(t, v.HTTP)
 	v.tab, v.witness = v.newTab(), v.blankTab()
@@ -176,6 +183,7 @@ func freePorts(t *testing.T, n int) int {
 
 // startOncelog starts one broker for an even seed, and three for an odd one.
 func (v *visit) startOncelog() {
+	v.created[topic] = true
 	v.broker, v.stop = startStoppable(v.T, "dev", "--verbose", "--faults", "--brokers", fmt.Sprint(1+2*(v.seed%2)), "--topic", topic+":2",
 		"--port", "0", "--console-port", strconv.Itoa(v.port), "--log-dirs", v.dir,
 		"--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2")
@@ -187,6 +195,7 @@ func (v *visit) blankTab() *tab {
 	if _, err := chromedp.Call(tb.ctx, dom.Disable, cdp.Empty{}); err != nil {
 		v.Fatal(err)
 	}
+	tb.do(v.T, chromedp.EmulateViewport(laptopWidth, laptopHeight))
 	return tb
 }
 
@@ -217,6 +226,8 @@ func (v *visit) wander() {
 		began := time.Now()
 		step.do(v)
 		v.settle()
+		v.answer = v.look(v.tab).Answer
+		v.isOrphan = v.isOrphan && (!v.report.hasMajority() || v.report.stateOfPage() == "Ongoing")
 		v.tell("(%v)", time.Since(began).Round(100*time.Millisecond))
 	}
 	v.Log(v.steps())
@@ -361,6 +372,16 @@ func (v *visit) againstCommands(s visitScreen) *disagreement {
 	}
 	if s.Trouble != "" {
 		return &disagreement{"action", "the page reports: " + s.Trouble}
+	}
+	for _, text := range s.Unseen {
+		if text != v.answer {
+			return &disagreement{"sight", "this error is out of sight: " + text}
+		}
+	}
+	for _, t := range v.report.topics {
+		if !v.created[t.Name] {
+			return &disagreement{"topics", "nobody has created the topic " + t.Name}
+		}
 	}
 	if v.effect != nil {
 		if d := v.effect(s); d != nil {

@@ -22,7 +22,8 @@ func TestAVisitNoticesEachDifference(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &visit{T: t, report: r, sentOnce: []string{"txn2x"}}
+	r.topics = []reportedTopic{{topic}}
+	v := &visit{T: t, report: r, sentOnce: []string{"txn2x"}, created: map[string]bool{topic: true}, answer: "an earlier error"}
 	correct := visitScreen{View: "logs", Shown: map[string]string{
 		"brokers": "1 up; 2 down Start again; 3 up", "rules": "drop api=Produce times=2 hits=1",
 		"records": "orders-0@0 plain1x plain; orders-0@1 plain1x plain; orders-0@2 txn2x open", "counts": "3 stored, 2 readable",
@@ -48,6 +49,11 @@ func TestAVisitNoticesEachDifference(t *testing.T) {
 	}
 	check("dead end", func(s *visitScreen) { s.Loading = true })
 	check("action", func(s *visitScreen) { s.Trouble = "no open transaction" })
+	check("sight", func(s *visitScreen) { s.Unseen = []string{"the value: invalid"} })
+	check("", func(s *visitScreen) { s.Unseen = []string{v.answer} })
+	v.created[topic] = false
+	check("topics", func(*visitScreen) {})
+	v.created[topic] = true
 	check("statement", func(s *visitScreen) { s.Retried = []string{"txn2x1"} })
 	check("statement", func(s *visitScreen) { s.Shown["headline"] = "No records yet" })
 	check("statement", func(s *visitScreen) { s.Shown["headline"] = "Each acknowledged record is stored once" })
