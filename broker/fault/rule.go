@@ -14,6 +14,10 @@ import (
 	"github.com/oncelog/oncelog/internal/apiname"
 )
 
+// Rejection is the error code for a rule whose failed write must reach the application. The errors about the size of a batch would
+// not: Java's client splits the batch and sends it again after MESSAGE_TOO_LARGE, and kafka-python also after RECORD_LIST_TOO_LARGE.
+const Rejection = "INVALID_RECORD"
+
 // A Rule specifies a fault and the events that it applies to. Parse creates one.
 type Rule struct {
 	Act   Act

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/oncelog/oncelog/broker/fault"
 )
 
 // A trial is one fault of each_fault.
@@ -20,10 +22,6 @@ type trial struct {
 
 // then separates the two parts of the name of a trial with a handler.
 const then = ", then "
-
-// rejection is an error that reaches the application. Java's client would split a batch and send it again after MESSAGE_TOO_LARGE,
-// and kafka-python also after RECORD_LIST_TOO_LARGE.
-const rejection = "INVALID_RECORD"
 
 // planOf returns the trials of the steps in their order: first those without a crash, and within each part by name. The order in
 // which requests arrive differs from run to run.
@@ -69,8 +67,8 @@ func (s step) lostResponse() trial {
 func (s step) rejected() trial {
 	return trial{
 		name:  "reject " + s.name(),
-		words: fmt.Sprintf("the broker rejected %s with %s, which clients do not retry", s.words(), rejection),
-		rules: []string{"error code=" + rejection + " " + s.match()},
+		words: fmt.Sprintf("the broker rejected %s with %s, which clients do not retry", s.words(), fault.Rejection),
+		rules: []string{"error code=" + fault.Rejection + " " + s.match()},
 	}
 }
 

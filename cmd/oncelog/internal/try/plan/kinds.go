@@ -3,9 +3,16 @@ package plan
 import (
 	"slices"
 
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/config"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/judge"
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/try/story"
+)
+
+// These rules let one write or each write fail, with an error that reaches the program.
+const (
+	reject    = "error code=" + fault.Rejection
+	rejectAll = reject + " times=all"
 )
 
 // kinds lists all failures. gaps_test.go has the reason for each API that a row lacks.
@@ -117,12 +124,11 @@ var kinds = []Kind{
 		},
 	},
 	{ // The program checks the result of each write. An outage that is longer than the client's timeout ends in the same way.
-		// Java's client splits a batch after MESSAGE_TOO_LARGE and sends it again, and old clients do not know INVALID_RECORD.
 		act:        "reject",
 		what:       "the broker rejected %s with an error that clients do not retry",
 		Needs:      needs(judge.NeedsError),
 		Rank:       1,
-		rule:       "error code=RECORD_LIST_TOO_LARGE",
+		rule:       reject,
 		priorities: map[string]int{"Produce": 1},
 		slow:       true,
 		applies:    mayBeRejected,
@@ -155,7 +161,7 @@ var kinds = []Kind{
 		what:        "the broker rejected each write for as long as the program retried, beginning with %s",
 		Needs:       needs(judge.NeedsError),
 		Rank:        2,
-		rule:        "error code=RECORD_LIST_TOO_LARGE times=all",
+		rule:        rejectAll,
 		priorities:  map[string]int{"Produce": 12},
 		slow:        true,
 		Survived:    true,
@@ -178,7 +184,7 @@ var kinds = []Kind{
 		what:       "killed while the broker rejected each write, beginning with %s",
 		Needs:      needs(judge.NeedsError, judge.NeedsEndAtHit),
 		Rank:       3,
-		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
+		rule:       rejectAll,
 		priorities: map[string]int{"Produce": 10},
 		slow:       true,
 		applies:    mayBeRejected,
@@ -241,7 +247,7 @@ var kinds = []Kind{
 		what:       "asked to end (SIGTERM) while the broker rejected each write, beginning with %s",
 		Needs:      needs(judge.NeedsError, judge.NeedsEndAtHit),
 		Rank:       3,
-		rule:       "error code=RECORD_LIST_TOO_LARGE times=all",
+		rule:       rejectAll,
 		priorities: map[string]int{"Produce": 11},
 		slow:       true,
 		Signals:    true,
@@ -390,7 +396,7 @@ var kinds = []Kind{
 		what:        "the broker rejected single writes amid a backlog, beginning with %s",
 		Needs:       needs(judge.NeedsError),
 		Rank:        2,
-		rule:        "error code=RECORD_LIST_TOO_LARGE",
+		rule:        reject,
 		Closing:     true,
 		StartsEarly: true,
 	},
@@ -407,7 +413,7 @@ var kinds = []Kind{
 		what:    "the broker rejected %s, while the other writes went on",
 		Needs:   needs(judge.NeedsError),
 		Rank:    4,
-		rule:    "error code=RECORD_LIST_TOO_LARGE",
+		rule:    reject,
 		Closing: true,
 	},
 	{ // The program does not commit the records whose work a rebalance has cancelled. A held write keeps that work unfinished.

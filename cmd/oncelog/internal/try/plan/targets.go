@@ -78,5 +78,5 @@ func (f Failure) HandlerRule() string {
 	if f.Handler.API == story.APIRequest {
 		return "drop times=all" + f.Handler.Match()
 	}
-	return "error code=RECORD_LIST_TOO_LARGE times=all" + f.Handler.Match()
+	return rejectAll + f.Handler.Match()
 }
