@@ -64,6 +64,9 @@ var plantedRules = []struct {
 	{"wait-unkept", []string{"quota/bytes/2"}},
 	{"commit-retry-rejected", []string{"txn/retry/2", "txn/retry/3"}},
 	{"timeout-leaves-offsets", []string{"txn/timeout/3", "txn/timeout/5"}},
+	{"timeout-keeps-epoch", []string{"txn/timeout/1", "sequence/seed/201", "sequence/seed/207"}},
+	{"rebalance-skips-commit", []string{"txn/offset/7", "sequence/seed/202"}},
+	{"lower-offset-ignored", []string{"sequence/seed/203", "sequence/seed/218"}},
 	{"timestamp-breaks-sequence", []string{"idempotence/sequence/5"}},
 	{"full-fetch-omits", []string{"read/aborted/6"}},
 	{"zombie-commit-confirmed", []string{"txn/zombie/14", "txn/zombie/15"}},
@@ -74,7 +77,9 @@ var plantedRules = []struct {
 }
 
 // neverComes holds a shorter timeout for each bug that makes a rule wait for something that never happens.
-var neverComes = map[string]time.Duration{"marker-missing": 3 * time.Second, "timeout-unread": 5 * time.Second}
+var neverComes = map[string]time.Duration{
+	"marker-missing": 3 * time.Second, "timeout-unread": 5 * time.Second, "rebalance-skips-commit": 6 * time.Second,
+}
 
 // TestRulesFindPlantedBugs plants one bug at a time in a broker and checks that every conformance rule listed for it
 // fails, and that all of them pass without a bug.

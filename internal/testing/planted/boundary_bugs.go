@@ -28,6 +28,44 @@ var boundaryBugs = []Bug{
 		},
 	},
 	{
+		Name: "timeout-keeps-epoch", Does: "a timeout aborts a transaction without fencing its producer (KAFKA-6119)",
+		Edits: []Edit{
+			{File: "txn/timeouts.go", Is: `		return out, err
+	})`,
+				Becomes: `		if BUG && err == nil {
+			out.next.ProducerEpoch = t.ProducerEpoch
+			out.next.LastProducerEpoch = NoProducerEpoch
+			out.next.ClientVersion = TV0
+		}
+		return out, err
+	})`},
+		},
+	},
+	{
+		Name: "rebalance-skips-commit", Does: "the offsets of a committed transaction stay pending if their group waits for SyncGroup",
+		Edits: []Edit{
+			{File: "broker/group/view.go", Is: `	if b.Control != nil {`,
+				Becomes: `	if BUG && b.Control != nil && b.Control.Commit && v.coordinating {
+		for id := range v.offsets.pending[b.ProducerID] {
+			if g := v.groups[id]; g != nil && g.state == CompletingRebalance {
+				return nil
+			}
+		}
+	}
+	if b.Control != nil {`},
+		},
+	},
+	{
+		Name: "lower-offset-ignored", Does: "a group keeps its offset if it commits a lower one",
+		Edits: []Edit{
+			{File: "broker/group/offsets.go", Is: `	o.stable[group][p] = c`,
+				Becomes: `	if BUG && c.offset < o.stable[group][p].offset {
+		return
+	}
+	o.stable[group][p] = c`},
+		},
+	},
+	{
 		Name: "timestamp-breaks-sequence", Does: "after a batch with timestamp -1, the next sequence is rejected",
 		Edits: []Edit{
 			{File: "log/producers.go", Is: `func (p *producer) checkSequence(epoch int16, first int32, info ProduceInfo) error {`,
