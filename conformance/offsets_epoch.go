@@ -43,5 +43,8 @@ func (t *T) epochEndAt(node int32, version int16, p partition, current, epoch in
 	}}
 	resp := rpc[*kmsg.OffsetForLeaderEpochResponse](t, node, req)
 	topic := single(t, resp.Topics)
+	if topic.Topic != p.topic.name { // a consumer would wait for this partition forever
+		t.fatalf("topic in the response to OffsetForLeaderEpoch", p.topic.name, "%q", topic.Topic)
+	}
 	return single(t, topic.Partitions)
 }

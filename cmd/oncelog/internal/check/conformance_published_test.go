@@ -94,3 +94,8 @@ func TestRejectedOffsetMustNotStayUnstable(t *testing.T) {
 	})
 	wantText(t, disruptedRun{always: bug}.want(t, conformance.Fail, id), "UNSTABLE_OFFSET_COMMIT")
 }
+
+func TestEpochEndWithoutItsTopicFails(t *testing.T) {
+	bug := responseBug(func(resp *kmsg.OffsetForLeaderEpochResponse) { resp.Topics[0].Topic = "" })
+	wantText(t, disruptedRun{always: bug}.want(t, conformance.Fail, "offsets/epoch/1"), "topic in the response")
+}
