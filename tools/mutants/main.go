@@ -7,8 +7,8 @@
 // runs in stages. A stage is left out if the change would have had no effect in its run without a mutant.
 //
 // A mutant counts as found if a case fails, or if the broker dies twice in a row. The suite runs
-// with --destructive and --restart, and without --strict or a login. Only the area leader gets
-// three brokers, and the slowest cases run only for some mutants.
+// with --destructive and --restart, and without --strict. Only the area leader gets three brokers,
+// only login, acl and quota get a login, and the slowest cases run only for some mutants.
 package main
 
 import (

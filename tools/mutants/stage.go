@@ -25,19 +25,22 @@ type stage struct {
 	name    string
 	cases   string // arguments of conformance run
 	brokers int
+	crashes bool // its cases restart the broker, which must keep its data
+	login   bool // the broker requires a login, and checks permissions
 	// An expensive stage runs only for the files that begin like this, and for mutants that no earlier stage reaches.
 	only string
 }
 
-// stages has the cheapest and most telling first. The areas login, acl and quota need a login, and are left out.
+// stages has the cheapest and most telling first.
 var stages = []stage{
 	{name: "basic", cases: "idempotence read group/offset group/fence", brokers: 1},
 	{name: "compaction", cases: "compaction endurance recovery", brokers: 1},
 	{name: "txn", cases: "txn", brokers: 1},
-	{name: "crash", cases: "crash", brokers: 1},
-	{name: "sequence", cases: "sequence", brokers: 1},
+	{name: "crash", cases: "crash", brokers: 1, crashes: true},
+	{name: "sequence", cases: "sequence", brokers: 1, crashes: true},
 	{name: "leader", cases: "leader", brokers: 3},
 	{name: "other", cases: "protocol produce fetch follower offsets topic group consumer share deadletter", brokers: 1},
+	{name: "login", cases: "--command-config data/client.properties login acl quota", brokers: 1, login: true},
 	{name: "destructive", cases: "--destructive protocol/close endurance/txn/2", brokers: 1},
 	{name: "epochs", cases: "--destructive --timeout 5m txn/overflow endurance/epoch", brokers: 1, only: "txn/decide"},
 }
@@ -117,7 +120,10 @@ func (s stage) serve(ctx context.Context, program, env, dir string, port int, re
 		"--set", "log.cleaner.backoff.ms=100", "--set", "group.share.min.record.lock.duration.ms=1000", // instead of 15 s
 		"--set", "group.consumer.min.session.timeout.ms=6000", // instead of 45 s
 	}
-	if s.name == "crash" {
+	if s.login {
+		args = append(args, "--user", "admin:secret", "--acl", "--set", "connections.max.reauth.ms=3600000")
+	}
+	if s.crashes || s.login {
 		args = append(args, "--log-dirs", filepath.Join(dir, "data"))
 	}
 	for {
