@@ -35,7 +35,8 @@ func (s *sequence) sendOffset(by *producer, group string, p partition, offset in
 
 func (s *sequence) commitOffset(p partition, key offsetKey, offset int64) {
 	s.say("Commit the offset %d of %s.", offset, s.describe(key))
-	code := s.t.settle("OffsetCommit", isRetriable, func() int16 { return s.t.commitOffset(key.group, p, commitCall{offset: offset, epoch: -1}) })
+	call := commitCall{offset: offset, epoch: -1}
+	code := s.t.settle("OffsetCommit", isRetriable, func() int16 { return s.t.commitOffset(key.group, p, call) })
 	s.t.requireCode("OffsetCommit", code, codeNone)
 	s.offsets[key] = offset
 }
