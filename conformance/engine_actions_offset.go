@@ -38,7 +38,7 @@ func (s *sequence) commitOffset(p partition, key offsetKey, offset int64) {
 	call := commitCall{offset: offset, epoch: -1}
 	code := s.t.settle("OffsetCommit", isRetriable, func() int16 { return s.t.commitOffset(key.group, p, call) })
 	s.t.requireCode("OffsetCommit", code, codeNone)
-	s.offsets[key] = offset
+	s.commit(key, offset)
 }
 
 func (s *sequence) offsetInTxn(st step) {
@@ -71,6 +71,7 @@ func (s *sequence) endInRebalance(st step) {
 	phase := []string{preparingRebalance, completingRebalance}[st.n/6]
 	s.say("Let members join the group %s, and keep it in the state %s.", s.short(group), phase)
 	s.t.duringRebalance(group, phase, func() {
+		s.check() // a member that has just joined must wait for the pending offset
 		switch st.n % 6 {
 		case 0, 1, 2:
 			s.end(st, true)

@@ -169,7 +169,7 @@ func (s *sequence) compareOffset(key offsetKey, stable bool) *mismatch {
 		kind += " with require_stable"
 	}
 	// A topic's offsets are deleted later than the topic, and only require_stable waits for markers.
-	isBehind := want.offset == noOffset || !stable && s.isOlder(key, got.offset, want.offset)
+	isBehind := want.offset == noOffset || !stable && s.mayLagAt(key, got.offset)
 	mayPass := want.code == codeNone && (got.code != codeNone || isBehind)
 	m := newMismatch(kind, s.describe(key), want.offsetOrError(), got.offsetOrError(), mayPass)
 	if want.code != codeNone && got.offset == s.offsets[key] {

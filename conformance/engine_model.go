@@ -13,13 +13,19 @@ type model struct {
 	logs    map[partition]*modelLog
 	offsets map[offsetKey]int64   // committed; noOffset if there is none
 	sent    map[offsetKey][]int64 // in the order of their requests; no offset is sent twice for one key
+	ever    map[offsetKey][]int64 // all that were committed, which a broker that is behind may show
 	open    []*transaction
 }
 
 const noOffset = -1
 
 func newModel() *model {
-	return &model{logs: map[partition]*modelLog{}, offsets: map[offsetKey]int64{}, sent: map[offsetKey][]int64{}}
+	return &model{
+		logs:    map[partition]*modelLog{},
+		offsets: map[offsetKey]int64{},
+		sent:    map[offsetKey][]int64{},
+		ever:    map[offsetKey][]int64{},
+	}
 }
 
 // An offsetKey has the name of a topic, so that it also applies to a new topic with that name.
@@ -145,6 +151,19 @@ func (m *model) isOlder(key offsetKey, a, b int64) bool {
 	return slices.Index(m.sent[key], a) < slices.Index(m.sent[key], b)
 }
 
+// commit notes that an offset that was sent is committed. Of two offsets, the one that was sent later stays.
+func (m *model) commit(key offsetKey, offset int64) {
+	m.ever[key] = append(m.ever[key], offset)
+	if m.isOlder(key, m.offsets[key], offset) {
+		m.offsets[key] = offset
+	}
+}
+
+// mayLagAt reports whether a broker that has not yet applied all markers can show this offset for key.
+func (m *model) mayLagAt(key offsetKey, offset int64) bool {
+	return offset == noOffset || slices.Contains(m.ever[key], offset) && m.isOlder(key, offset, m.offsets[key])
+}
+
 // lowerOffset returns the highest offset below the committed one that was never sent for key, or noOffset.
 func (m *model) lowerOffset(key offsetKey) int64 {
 	for offset := m.offsets[key] - 1; offset >= 0; offset-- {
@@ -155,13 +174,13 @@ func (m *model) lowerOffset(key offsetKey) int64 {
 	return noOffset
 }
 
-// finish ends tx. Of two offsets, the one that was sent later stays, whichever transaction ends later.
+// finish ends tx.
 func (m *model) finish(tx *transaction, commit bool) {
 	tx.ended, tx.committed = true, commit
 	m.open = slices.DeleteFunc(m.open, func(other *transaction) bool { return other == tx })
 	for key, offset := range tx.offsets {
-		if commit && m.isOlder(key, m.offsets[key], offset) {
-			m.offsets[key] = offset
+		if commit {
+			m.commit(key, offset)
 		}
 	}
 }

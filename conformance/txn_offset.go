@@ -159,11 +159,10 @@ func (t *T) checkEndsDuring(phase string, log partition, tv int) {
 	committer.addOffset(group, log, 7, nil)
 	aborter.addOffset(group, log, 9, nil)
 	t.duringRebalance(group, phase, func() {
+		t.code("OffsetFetch with require_stable before EndTxn", t.fetchOffset(group, log, true).code, codeUnstableOffsetCommit)
 		committer.end(true)
 		aborter.end(false)
-		t.untilEqual("committed offset after a commit of 7 and an abort of 9", 7, func() any {
-			return t.fetchOffset(group, log, true).offsetOrError()
-		})
+		t.equal("committed offset after a commit of 7 and an abort of 9", t.settledOffset(group, log), 7)
 	})
 	t.equal("committed offset after the rebalance", t.fetchOffset(group, log, true).offsetOrError(), 7)
 }

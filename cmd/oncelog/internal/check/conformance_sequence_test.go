@@ -236,16 +236,48 @@ func TestASequenceAllowsAnAbortInTheRestart(t *testing.T) {
 	wantText(t, d.want(t, conformance.Skip, "sequence/restart/1", "sequence/restart/5", "sequence/restart/6"), "has aborted it")
 }
 
-// The second attempt would get the right offset. A consumer makes none, and processes its records again.
-func TestAnOldOffsetWithRequireStableFailsAtOnce(t *testing.T) {
-	isStable, hasFailed := false, false
-	bug := requestBug(func(req *kmsg.OffsetFetchRequest) { isStable = req.RequireStable }).and(
+// showsOnce replaces the first committed offset of a response to OffsetFetch with this RequireStable.
+func showsOnce(offset int64, stable bool) plantedBug {
+	matches, hasFailed := false, false
+	return requestBug(func(req *kmsg.OffsetFetchRequest) { matches = req.RequireStable == stable }).and(
 		responseBug(func(resp *kmsg.OffsetFetchResponse) {
-			if group := resp.Groups[0]; isStable && !hasFailed && group.ErrorCode == 0 && group.Topics[0].Partitions[0].Offset > 0 {
-				group.Topics[0].Partitions[0].Offset, hasFailed = -1, true
+			if group := resp.Groups[0]; matches && !hasFailed && group.ErrorCode == 0 && group.Topics[0].Partitions[0].Offset > 0 {
+				group.Topics[0].Partitions[0].Offset, hasFailed = offset, true
 			}
 		}))
-	wantText(t, disruptedRun{always: bug}.want(t, conformance.Fail, "sequence/seed/1"), "committed offset with require_stable")
+}
+
+// The second attempt would get the right offset. A consumer makes none, and processes its records again, or skips some.
+func TestAWrongOffsetFailsAtOnce(t *testing.T) {
+	for _, tt := range []struct {
+		id, want string
+		bug      plantedBug
+	}{
+		{"sequence/seed/1", "committed offset with require_stable", showsOnce(-1, true)},
+		{"sequence/seed/1", "but got 1000", showsOnce(1000, false)},
+		{"txn/offset/7", "after a commit of 7 and an abort of 9", showsOnce(9, true)},
+	} {
+		wantText(t, disruptedRun{always: tt.bug}.want(t, conformance.Fail, tt.id), tt.want)
+	}
+}
+
+// The broker applies the markers correctly, but ignores RequireStable from the first JoinGroup until the next EndTxn.
+func TestAPendingOffsetMustBeUnstableDuringARebalance(t *testing.T) {
+	for _, id := range []string{"txn/offset/7", "sequence/seed/201"} {
+		hasJoined := false
+		bug := plantedBug{request: func(req kmsg.Request) bool {
+			switch req := req.(type) {
+			case *kmsg.JoinGroupRequest:
+				hasJoined = true
+			case *kmsg.EndTxnRequest, *kmsg.InitProducerIDRequest, *kmsg.LeaveGroupRequest:
+				hasJoined = false
+			case *kmsg.OffsetFetchRequest:
+				req.RequireStable = req.RequireStable && !hasJoined
+			}
+			return false
+		}}
+		wantText(t, disruptedRun{always: bug}.want(t, conformance.Fail, id), "UNSTABLE_OFFSET_COMMIT")
+	}
 }
 
 // One bug fails many seeds, and which of them are shortened depends on their timing.
