@@ -20,6 +20,7 @@ producer = KafkaProducer(
     acks="all",
     retries=10,
 )
+consumer.partitions_for_topic("orders")  # so that the first assignment has them
 while True:
     fetched = consumer.poll(200)
     for orders in fetched.values():
