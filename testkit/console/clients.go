@@ -71,6 +71,9 @@ func (c *clients) close() {
 	c.cancel()
 	producers := c.producers
 	c.producers = nil
+	for _, p := range producers {
+		p.closing = true
+	}
 	c.mu.Unlock()
 	for _, p := range producers {
 		p.idle.Stop()

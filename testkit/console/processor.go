@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/internal/iomutex"
@@ -31,6 +32,7 @@ type processor struct {
 	mu                   iomutex.Mutex // held during a command; guards the fields below
 	record               *kgo.Record   // nil while it waits for one
 	processed, committed bool
+	hasSent              bool  // it has begun to write its first result
 	failure              error // of an earlier command, whose effect is unknown
 }
 
@@ -136,9 +138,17 @@ func (p *processor) process(ctx context.Context) error {
 			return p.fail(err)
 		}
 	}
-	allowCreation(ctx, p.client, p.results)
+	if !p.hasSent { // later, a missing topic is one that the user has deleted
+		allowCreation(ctx, p.client, p.results)
+		p.hasSent = true
+	}
 	result := &kgo.Record{Topic: p.results, Key: p.record.Value, Value: fmt.Appendf(nil, "result of offset %d", p.record.Offset)}
-	if err := p.client.ProduceSync(ctx, result).FirstErr(); err != nil {
+	switch err := p.client.ProduceSync(ctx, result).FirstErr(); {
+	case errors.Is(err, kerr.UnknownTopicID):
+		return p.fail(fmt.Errorf("topic %s was deleted after the first result (%s)", p.results, kerr.UnknownTopicID.Message))
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return p.fail(fmt.Errorf("topic %s was deleted, or was never created (%s)", p.results, kerr.UnknownTopicOrPartition.Message))
+	case err != nil:
 		return p.fail(err)
 	}
 	p.processed = true

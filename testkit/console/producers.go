@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/internal/iomutex"
@@ -28,6 +29,8 @@ const (
 	metadataAge = 5 * time.Minute
 	// longestMetadataAge is the most that franz-go allows between its own refreshes.
 	longestMetadataAge = time.Hour
+	// refreshTime limits how long a send waits for its producer to load a new partition, and refreshInterval is the time between checks.
+	refreshTime, refreshInterval = 5 * time.Second, 50 * time.Millisecond
 )
 
 // A producerKind holds the settings that distinguish the cached producers.
@@ -48,10 +51,11 @@ type producer struct {
 	open   bool          // a transaction is open; guarded by txnMu, or by of.mu while users is 0
 
 	// These are guarded by of.mu.
-	users     int             // the requests that have acquired it
-	topics    map[string]bool // those that it has asked the brokers to create
-	lostTopic bool            // the brokers did not know one of them
-	refreshed time.Time       // its metadata is at least that new
+	users     int                     // the requests that have acquired it
+	topics    map[string]kadm.TopicID // those that it has asked the brokers to create, with their ids at that time, or zero
+	lostTopic bool                    // the brokers did not know one of them
+	refreshed time.Time               // its metadata is at least that new
+	closing   bool                    // its client is closed, or is being closed
 }
 
 // acks maps the values of Kafka's acks setting to client options.
@@ -66,7 +70,7 @@ func (c *clients) acquire(kind producerKind, topic string) (*producer, error) {
 		return nil, errClosing
 	}
 	p := c.producers[kind]
-	if p != nil && p.isUnused() && topic != "" && len(p.topics) > 0 && !p.topics[topic] {
+	if p != nil && p.isUnused() && topic != "" && len(p.topics) > 0 && !p.hasTopic(topic) {
 		p.dropLocked()
 		p = nil
 	}
@@ -88,9 +92,15 @@ func (p *producer) release() {
 	p.of.mu.Lock()
 	defer p.of.mu.Unlock()
 	p.users--
-	if p.isUnused() && (len(p.topics) > 1 || p.lostTopic) {
+	if p.isUnused() && (len(p.topics) > 1 || p.lostTopic || p.of.producers[p.kind] != p) {
 		p.dropLocked()
 	}
+}
+
+// hasTopic reports whether the producer has been prepared for a topic. The caller must hold p.of.mu.
+func (p *producer) hasTopic(topic string) bool {
+	_, has := p.topics[topic]
+	return has
 }
 
 // isUnused reports whether neither a request nor a transaction needs the producer. The caller must hold p.of.mu.
@@ -122,15 +132,29 @@ func (c *clients) newProducer(kind producerKind) (*producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &producer{of: c, kind: kind, client: client, txnMu: iomutex.New(), topics: map[string]bool{}, refreshed: time.Now()}
+	p := &producer{of: c, kind: kind, client: client, txnMu: iomutex.New(), topics: map[string]kadm.TopicID{}, refreshed: time.Now()}
 	p.idle = time.AfterFunc(producerIdleTime, p.drop)
 	return p, nil
 }
 
-// prepare lets the brokers create a topic at the producer's first send to it, and refreshes metadata that is too old.
-func (p *producer) prepare(ctx context.Context, topic string) {
+// A finding is the result of comparing a producer's metadata with that of the brokers.
+type finding int
+
+const (
+	nothingFound     finding = iota
+	topicReplaced            // the topic is not known to be the one that the producer has used
+	partitionMissing         // the topic exists, and lacks the partition
+)
+
+// prepare makes the producer ready to send to a partition of a topic, or to any partition if that is -1. It refreshes metadata that
+// is too old or lacks the partition.
+//
+// It lets the brokers create the topic, and compares their metadata with the producer's, only if the send's own response cannot do
+// that: at the first send to the topic, with acks=0, and for a partition that the producer has not loaded. Other sends cause no
+// request that an application would not make.
+func (p *producer) prepare(ctx context.Context, topic string, partition int32) finding {
 	p.of.mu.Lock()
-	isFirst := !p.topics[topic]
+	id, isPrepared := p.topics[topic]
 	isOld := time.Since(p.refreshed) >= metadataAge
 	if isOld {
 		p.refreshed = time.Now()
@@ -139,13 +163,47 @@ func (p *producer) prepare(ctx context.Context, topic string) {
 	if isOld {
 		p.client.ForceMetadataRefresh()
 	}
-	if !isFirst {
-		return
+	if isPrepared && p.kind.acks != "0" && p.hasLoaded(topic, partition) {
+		return nothingFound
 	}
-	allowCreation(ctx, p.client, topic)
+	current := allowCreation(ctx, p.client, topic)
 	p.of.mu.Lock()
-	defer p.of.mu.Unlock()
-	p.topics[topic] = true
+	if !p.hasTopic(topic) {
+		p.topics[topic] = current.id
+	}
+	p.of.mu.Unlock()
+	switch {
+	case isPrepared && !p.kind.transactional && (current.id != id || id == kadm.TopicID{}):
+		return topicReplaced // a transaction must keep its producer, and gets an error for such a topic
+	case current.partitions > 0 && int(partition) >= current.partitions:
+		return partitionMissing
+	case isPrepared && current.partitions > 0:
+		p.load(ctx, topic, partition)
+	}
+	return nothingFound
+}
+
+// hasLoaded reports whether the client's metadata contains a partition. It is true for -1, which stands for any partition.
+func (p *producer) hasLoaded(topic string, partition int32) bool {
+	if partition < 0 {
+		return true
+	}
+	leader, _, err := p.client.PartitionLeader(topic, partition)
+	return leader >= 0 || err != nil // the send waits for a missing leader, or reports the error
+}
+
+// load refreshes the client's metadata until it contains a partition. If that takes too long, the send reports the missing partition.
+func (p *producer) load(ctx context.Context, topic string, partition int32) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTime)
+	defer cancel()
+	for !p.hasLoaded(topic, partition) {
+		p.client.ForceMetadataRefresh()
+		select {
+		case <-time.After(refreshInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // noteLostTopic ends the producer as soon as it is unused.
@@ -165,6 +223,18 @@ func (c *clients) dropProducers() {
 	}
 }
 
+// retire removes the producer from the cache, so that the next request creates a new one. Other requests finish their sends, and
+// the last release closes it. The caller must have acquired it. A transactional producer is dropped, because its successor fences it.
+func (p *producer) retire() {
+	p.of.mu.Lock()
+	defer p.of.mu.Unlock()
+	if p.kind.transactional {
+		p.dropLocked()
+	} else if p.of.producers[p.kind] == p {
+		delete(p.of.producers, p.kind)
+	}
+}
+
 // drop removes the producer from the cache, and begins to close it. The next request creates a new one.
 func (p *producer) drop() {
 	p.of.mu.Lock()
@@ -174,10 +244,13 @@ func (p *producer) drop() {
 
 // dropLocked is drop for a caller that holds p.of.mu.
 func (p *producer) dropLocked() {
-	if p.of.producers[p.kind] != p {
-		return // it is already being closed
+	if p.closing {
+		return
 	}
-	delete(p.of.producers, p.kind)
+	p.closing = true
+	if p.of.producers[p.kind] == p {
+		delete(p.of.producers, p.kind)
+	}
 	p.idle.Stop()
 	p.of.running.Go(p.client.Close)
 }

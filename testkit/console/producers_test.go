@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"net/http"
@@ -135,6 +136,35 @@ func TestAProcessorLeavesItsDeletedResultsAlone(t *testing.T) {
 	})
 }
 
+func TestAProcessorReportsItsDeletedResults(t *testing.T) {
+	for _, txid := range []string{"", "billing"} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newVirtualDesk(t)
+			d.expect("/api/records", `{"topic": "orders", "count": 2}`, `"offset":1}`)
+			server := httptest.NewTestServer(t, d.page)
+			response, err := server.Client().Get("http://localhost/api/records?topic=orders&group=billing&results=receipts&txid=" + txid)
+			succeed(t, err)
+			defer response.Body.Close()
+			lines := bufio.NewScanner(response.Body)
+			awaitRecord := func() {
+				for lines.Scan() && !strings.Contains(lines.Text(), `"offset"`) {
+				}
+				succeed(t, lines.Err())
+			}
+			awaitRecord()
+			d.expect("/api/records/workers/1/process", "", "")
+			d.expect("/api/records/workers/1/commit", "", "")
+			awaitRecord()
+			d.deleteTopic("receipts")
+			got := d.during(t.Context(), "/api/records/workers/1/process", "")
+			if !strings.Contains(got, "must be restarted: topic receipts was deleted") {
+				t.Errorf("txid %q: the response does not name the deleted topic: %s", txid, got)
+			}
+			d.hasTopics("orders")
+		})
+	}
+}
+
 func TestAProducerLearnsOfNewPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newVirtualDesk(t)
@@ -150,6 +180,93 @@ func TestAProducerLearnsOfNewPartitions(t *testing.T) {
 			t.Error("a send has kept metadata that is six minutes old")
 		}
 	})
+}
+
+func (d *virtualDesk) createTopic(name string, partitions int32) {
+	d.Helper()
+	_, err := d.admin.CreateTopic(d.Context(), partitions, -1, nil, name)
+	succeed(d.T, err)
+}
+
+// hasEndOffset waits until all requests are handled, and checks the end offset of a partition.
+func (d *virtualDesk) hasEndOffset(topic string, partition int32, want int64) {
+	d.Helper()
+	synctest.Wait()
+	ends, err := d.admin.ListEndOffsets(d.Context(), topic)
+	if got := ends[topic][partition].Offset; err != nil || got != want {
+		d.Fatalf("partition %d of %s ends at %d, %v; want %d", partition, topic, got, err, want)
+	}
+}
+
+// producerKinds has the settings of a send for each kind of producer.
+var producerKinds = map[string]string{
+	"acks=0":        `"idempotent": false, "acks": "0"`,
+	"acks=1":        `"idempotent": false, "acks": "1"`,
+	"idempotent":    `"idempotent": true`,
+	"transactional": `"transaction": "commit"`,
+}
+
+// A send reaches the topic that has its name now, even if no response would report the loss.
+func TestASendAfterItsTopicWasDeleted(t *testing.T) {
+	for name, kind := range producerKinds {
+		for _, c := range []struct{ created, partition int32 }{{0, 0}, {1, 0}, {3, 2}} {
+			t.Run(fmt.Sprintf("%s, created with %d partitions", name, c.created), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					d := newVirtualDesk(t)
+					const send = `{"topic": "orders", "partition": %d, %s}`
+					d.expect("/api/records", fmt.Sprintf(send, 0, kind), `"records"`)
+					synctest.Wait()
+					d.deleteTopic("orders")
+					if c.created > 0 {
+						d.createTopic("orders", c.created)
+					}
+					d.expect("/api/records", fmt.Sprintf(send, c.partition, kind), `"records"`)
+					want := int64(1)
+					if name == "transactional" {
+						want++ // the marker
+					}
+					d.hasEndOffset("orders", c.partition, want)
+				})
+			})
+		}
+	}
+}
+
+func TestAnOpenTransactionLearnsOfNewPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newVirtualDesk(t)
+		d.expect("/api/records", `{"topic": "orders", "transaction": "open"}`, `"open"`)
+		_, err := d.admin.CreatePartitions(t.Context(), 2, "orders")
+		succeed(t, err)
+		d.expect("/api/records", `{"topic": "orders", "partition": 2, "transaction": "open"}`, `"offset":0}],"transaction":"open"`)
+		d.expect("/api/records/commit", "", `"committed"`)
+	})
+}
+
+// A send that fails does not end another one that shares its producer.
+func TestAHeldSendOutlastsAFailedOne(t *testing.T) {
+	for failing, want := range map[string]string{
+		`{"topic": "orders", "partition": 7}`: "has no partition 7",
+		`{"topic": "other", "partition": 7}`:  "has no partition 7",
+		`{"topic": "missing"}`:                "topic missing does not exist",
+	} {
+		t.Run(failing, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := newVirtualDesk(t)
+				d.expect("/api/records", `{"topic": "orders"}`, `"offset":0}`)
+				d.breaks("error code=UNKNOWN_TOPIC_OR_PARTITION api=Metadata topic=missing times=all")
+				d.breaks("hold api=Produce times=all")
+				held := make(chan string, 1)
+				go func() { held <- d.during(t.Context(), "/api/records", `{"topic": "orders"}`) }()
+				synctest.Wait()
+				d.expect("/api/records", failing, want)
+				succeed(t, d.faults.End(t.Context()))
+				if got := <-held; !strings.Contains(got, `"offset":1}`) {
+					t.Errorf("the held send: %s, want offset 1", got)
+				}
+			})
+		})
+	}
 }
 
 // A transaction whose producer has ended can be aborted. No send or commit pretends to continue it.

@@ -165,21 +165,33 @@ func (c *clients) send(ctx context.Context, req *Send) (Sent, error) {
 	return c.attempt(ctx, req, records, false)
 }
 
-// attempt produces the records of req with the cached producer, and drops that if it is outdated.
+// attempt produces the records of req with the cached producer, and retires that if it is outdated.
 func (c *clients) attempt(ctx context.Context, req *Send, records []*kgo.Record, mustBegin bool) (sent Sent, err error) {
-	p, err := c.acquire(producerKind{req.Acks, req.Idempotent, req.Transaction != ""}, req.Topic)
+	kind := producerKind{req.Acks, req.Idempotent, req.Transaction != ""}
+	p, err := c.acquire(kind, req.Topic)
 	if err != nil {
 		return Sent{}, err
 	}
+	found := p.prepare(ctx, req.Topic, req.Partition)
+	if found == topicReplaced {
+		p.retire()
+		p.release()
+		if p, err = c.acquire(kind, req.Topic); err != nil {
+			return Sent{}, err
+		}
+		found = p.prepare(ctx, req.Topic, req.Partition)
+	}
 	defer p.release()
-	p.prepare(ctx, req.Topic)
 	if req.Transaction != "" {
 		sent, err = p.sendInTransaction(ctx, records, req.Transaction, mustBegin)
 	} else {
 		sent.Records, sent.outdated = p.send(ctx, records)
 	}
+	if found == partitionMissing && len(sent.Records) > 0 {
+		sent.outdated = false // a new producer would fail too
+	}
 	if sent.outdated {
-		p.drop()
+		p.retire()
 	}
 	return sent, err
 }

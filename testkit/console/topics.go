@@ -100,11 +100,21 @@ type brokerError struct {
 func (e brokerError) Error() string { return e.text }
 func (e brokerError) Unwrap() error { return e.cause }
 
-// allowCreation lets the brokers create a topic if it is missing, as the first send of an application does. A client that may do
-// so itself would also bring back each topic that it has used, and that the user has deleted since.
-func allowCreation(ctx context.Context, client *kgo.Client, topic string) {
+// A topicState is what the brokers report of a topic. It is zero if they have not described the topic.
+type topicState struct {
+	id         kadm.TopicID
+	partitions int
+}
+
+// allowCreation lets the brokers create a topic if it is missing, as the first send of an application does, and returns its state.
+// A client that may do so itself would also bring back each topic that it has used, and that the user has deleted since.
+func allowCreation(ctx context.Context, client *kgo.Client, topic string) topicState {
 	request := kmsg.NewPtrMetadataRequest()
 	request.AllowAutoTopicCreation = true
 	protocol.Append(&request.Topics).Topic = &topic
-	_, _ = request.RequestWith(ctx, client) // the send that follows waits for the brokers, and reports a topic that is still missing
+	response, err := request.RequestWith(ctx, client)
+	if err != nil || len(response.Topics) != 1 || response.Topics[0].ErrorCode != 0 {
+		return topicState{} // the send that follows waits for the brokers, and reports a topic that is still missing
+	}
+	return topicState{response.Topics[0].TopicID, len(response.Topics[0].Partitions)}
 }
