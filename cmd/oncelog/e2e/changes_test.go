@@ -183,6 +183,16 @@ func TestAnEncodedRecordLosesNothingAndNamesOneSchema(t *testing.T) {
 			t.Errorf("%s: the headers are %q, want %s first", sent.value, got, sent.want)
 		}
 	}
+	content := `{"text": "{}", "like": "", "like_header": ` + quoted(prefix) + `}`
+	for _, part := range []string{"key", "value"} {
+		name := "__" + part + "_schema_id"
+		right := `{"key": "` + name + `", "value": {"base64": ` + quoted(prefix) + `}}`
+		wrong := `{"key": "` + name + `", "value": {"text": "other"}}`
+		for _, headers := range []string{"", wrong, right + "," + wrong} {
+			c.call("POST /api/record", fmt.Sprintf(`{"topic": "events", %q: %s, "headers": [%s]}`, part, content, headers), 400, name)
+		}
+	}
+	c.call("POST /api/record", `{"topic": "events", "find_key": true, "key": `+content+`}`, 204, "")
 }
 
 func TestThePageCopiesOnlyTheChosenCommittedRecords(t *testing.T) {

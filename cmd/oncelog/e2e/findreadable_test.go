@@ -110,6 +110,7 @@ func TestAnEditKeepsTheSchemaInTheHeader(t *testing.T) {
 		original := bytesAt(r.Topic, r.Offset)
 		body, err := json.Marshal(map[string]any{
 			"topic": r.Topic, "value": map[string]any{"text": r.Value.Text, "like": original, "like_header": r.Value.SchemaHeader},
+			"headers": []any{map[string]any{"key": "__value_schema_id", "value": map[string]any{"base64": r.Value.SchemaHeader}}},
 		})
 		if err != nil {
 			t.Fatal(err)

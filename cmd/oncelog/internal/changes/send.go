@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json/jsontext"
@@ -96,6 +97,9 @@ func (s *server) send(ctx context.Context, r *http.Request) (any, error) {
 	if req.FindKey {
 		return s.findKey(ctx, req.Topic, record.Key)
 	}
+	if err := cmp.Or(req.Key.checkSchemaHeader("key", record.Headers), req.Value.checkSchemaHeader("value", record.Headers)); err != nil {
+		return nil, err
+	}
 	partitioner := kgo.StickyKeyPartitioner(nil)
 	if req.Partition != nil {
 		partitioner, record.Partition = kgo.ManualPartitioner(), *req.Partition
@@ -167,6 +171,26 @@ func (c *Content) hasSchema() bool { return c.Subject != "" || c.Message != "" |
 
 // getsSchemaID reports whether the encoded content begins with the id of its schema. c may be nil.
 func (c *Content) getsSchemaID() bool { return c != nil && c.hasSchema() && c.LikeHeader == nil }
+
+// checkSchemaHeader returns an error if c is encoded without a schema id, and the headers do not name its schema. part is "key" or
+// "value". c may be nil.
+func (c *Content) checkSchemaHeader(part string, headers []kgo.RecordHeader) error {
+	if c == nil || c.LikeHeader == nil {
+		return nil
+	}
+	name := "__" + part + "_schema_id"
+	var named []byte
+	for _, h := range headers {
+		if h.Key == name {
+			named = h.Value // a deserializer reads the last one
+		}
+	}
+	if !bytes.Equal(named, c.LikeHeader) {
+		return badRequest("no consumer could read the %s, because the header %s is missing or names another schema: "+
+			"keep the original header, or choose a subject", part, name)
+	}
+	return nil
+}
 
 // bytesOf returns the bytes of a record's key (if key is true) or value, encoded with a schema if c names one. It
 // returns nil for a nil c, and a non-nil empty slice for empty text.
