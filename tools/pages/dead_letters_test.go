@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"encoding/base64"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -71,6 +72,59 @@ func TestSpringsDeadLettersAreRepaired(t *testing.T) {
 			}
 			if got := printed(t, b, "consume", origin, "-e", "--json"); strings.Contains(got, "__value_schema_id") {
 				t.Errorf("the record names two schemas: %s", got)
+			}
+		})
+	}
+}
+
+// The dialog does not send bytes that are not UTF-8 as an empty text, as a null key, or without their schema.
+func TestBinaryDeadLettersAreNotLost(t *testing.T) {
+	t.Parallel()
+	browser := browse(t)
+	const origin = `{"key": "kafka_dlt-original-topic", "value": {"text": "orders"}}`
+	const schema = `{"key": "__value_schema_id", "value": {"base64": "AAAAAAE="}}`
+	for _, c := range []struct {
+		name, key, value, header string
+		field, input, press      string
+		stored, refusal          string
+	}{
+		{
+			name: "windows-1252", value: "{\"city\": \"\x80\"}", field: "Value format", input: "text",
+			refusal: "The value is not UTF-8 text",
+		},
+		{
+			name: "binary-key", key: "\x00\x81\x07", value: `{"city": "Oslo"}`, field: "Key format", input: "text",
+			refusal: "The key is not UTF-8 text",
+		},
+		{
+			name: "malformed-latin-1", value: "{\"city\": \"Z\xfcrich\"", field: "Value", input: `{"city": "Oslo"}`,
+			stored: "\x00\x00\x00\x00\x01\x08Oslo",
+		},
+		{
+			name: "removed-schema-header", value: "\x08Oslo", header: schema + ",", press: "Remove",
+			refusal: "without the header __value_schema_id",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := dev(t, "--schema-registry=127.0.0.1:0", "--fixture", springLetters, "--topic", "orders:1", "--topic", "more-dlt:1")
+			encode := base64.StdEncoding.EncodeToString
+			const letter = `{"topic": "more-dlt", "key": {"base64": %q}, "value": {"base64": %q}, "headers": [%s]}`
+			mustPost(t, b.Console+"/api/record", fmt.Sprintf(letter, encode([]byte(c.key)), encode([]byte(c.value)), c.header+origin))
+			tb := open(t, browser, b.Console+"/#view=records&record=more-dlt:0@0", looks[2])
+			tb.press(t, "Edit and send again")
+			tb.dialogSays(t, "Headers")
+			if c.press != "" {
+				tb.pressInDialog(t, c.press)
+			} else {
+				tb.fillIn(t, c.field, c.input)
+			}
+			tb.pressInDialog(t, "Send")
+			tb.until(t, patience, "a result", `document.querySelector('dialog :is([role=status], [role=alert]:not(:empty))')`)
+			if said := eval[string](t, tb, `document.querySelector('dialog').innerText`); !strings.Contains(said, c.refusal) {
+				t.Fatalf("the dialog says %q, want %q", said, c.refusal)
+			}
+			if got := printed(t, b, "consume", "orders", "-e", "-f", "%v", "--schema-registry", "none"); got != c.stored {
+				t.Errorf("orders has %q, want %q", got, c.stored)
 			}
 		})
 	}

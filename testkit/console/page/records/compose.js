@@ -83,6 +83,8 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
 
   async function submit() {
     const content = { topic: topic.value, key: key.content(), value: value.content(), headers: headers.content() }
+    key.checkHeaders(content.headers)
+    value.checkHeaders(content.headers)
     const chosen = await partition.choose()
     if (!dialog.open) return '' // it was canceled during the search for the key
     const stored = await ask('POST', 'api/record', { ...content, partition: chosen.partition })

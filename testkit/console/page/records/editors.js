@@ -28,9 +28,15 @@ const textOf = part => part.format !== 'bytes' ? part.text : isWholeText(part.re
 
 const isWholeText = form => Boolean(form) && form.format !== 'bytes' && !form.cut
 
-// isPlain reports whether a stored part is text that a schema could encode.
-const isPlain = part =>
-  !part.cut && (['text', 'json'].includes(part.format) || part.format === 'bytes' && part.readable?.format === 'json' && !part.readable.cut)
+// hasNoText reports whether a stored part is binary data that a text field cannot show.
+const hasNoText = part => part?.format === 'bytes' && !isWholeText(part.readable)
+
+// isPlain reports whether a stored part is text that a schema could encode, if necessary after a repair.
+function isPlain(part) {
+  const isInteger = part.readable?.steps.some(step => /^int\d+$/.test(step))
+  const form = part.format === 'bytes' && !isInteger ? part.readable : part
+  return !part.cut && isWholeText(form) && ['text', 'json'].includes(form.format)
+}
 
 // shortField returns a text field with the height of its text, up to a few lines. An input element would drop line breaks.
 function shortField(text, attributes) {
@@ -74,12 +80,25 @@ export function partEditor(name, part, subjects, home) {
   const isUntouched = as => part !== undefined && format.value === as && field.value === untouched
   function content() {
     if (isUntouched(first)) return stored(part)
-    if (format.value === 'null' || isNullIfEmpty && field.value === '') return undefined
+    if (format.value === 'null') return undefined
+    if (format.value !== 'hex' && !part?.cut && hasNoText(part) && field.value === '') {
+      throw new Error(`The ${name.toLowerCase()} is not UTF-8 text, so its field is empty. `
+        + 'Type a new one, or choose Hex to keep its bytes.')
+    }
+    if (isNullIfEmpty && field.value === '') return undefined
     if (part?.cut) throw new Error(`The ${name.toLowerCase()} is too large to edit here. It can only be sent as it is.`)
     if (format.value === 'hex') return { base64: fromHex(field.value, `The ${name.toLowerCase()}`) }
     if (format.value === 'like') return { text: text(), like: model.base64, like_header: model.schema_header }
     if (format.value === 'text') return { text: text() }
     return { text: text(), subject: format.value.slice('subject '.length), message: messageField.hidden ? '' : message.value.trim() }
+  }
+
+  // checkHeaders throws an error if the part keeps a schema that only a header names, and that header is not among those to send.
+  function checkHeaders(headers) {
+    const needed = `__${name.toLowerCase()}_schema_id`
+    if (format.value !== 'like' || !model.schema_header || headers.some(header => header.key === needed)) return
+    throw new Error(`No consumer could read the ${name.toLowerCase()} without the header ${needed}. `
+      + 'Choose a schema as its format, or open this dialog again to keep the header.')
   }
 
   // follow chooses the usual schema of a topic for a new or a plain text, unless the user has chosen a format.
@@ -111,7 +130,7 @@ export function partEditor(name, part, subjects, home) {
   const side = make(h('div', { class: 'narrow' }))
   side.append(labeled(`${name} format`, format), messageField, origin)
   const unchanged = () => isUntouched(first) || isUntouched(offered)
-  return { element: row(labeled(name, field, { class: 'wide' }), side), content, follow, field, suggest, unchanged }
+  return { element: row(labeled(name, field, { class: 'wide' }), side), content, checkHeaders, follow, field, suggest, unchanged }
 }
 
 // submitOnEnter makes Enter submit the form, as in a field of one line. With Shift, it still begins a new line.
