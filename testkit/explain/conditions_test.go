@@ -231,6 +231,8 @@ func TestAWriteDuringAStopSaysSo(t *testing.T) {
 		for _, other := range s.servers {
 			if other != leader {
 				s.cluster.Network.Cut(brokertest.HostName(leader.NodeID()), brokertest.HostName(other.NodeID()))
+				// Otherwise a successor that is elected during the stop could end the write first.
+				s.cluster.Network.Cut(brokertest.HostName(other.NodeID()), brokertest.HostName(leader.NodeID()))
 			}
 		}
 		p := &rawProducer{stage: s, dial: leader.Dial, address: leader.Address(), name: "shop", acks: -1}
