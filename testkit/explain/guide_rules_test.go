@@ -32,6 +32,7 @@ type guideScenario struct {
 	cluster   bool          // of three brokers
 	node      string        // the id of the single broker, if it is not 1
 	client    string        // of the service, if it is not billing
+	group     string        // of the service, if it is not billing
 	txid      string        // of the service
 	midway    bool          // the rule is added while the service has written its receipts, but not committed
 	endsAfter time.Duration // the test ends the rule, because clients may not get past it
@@ -49,6 +50,7 @@ var (
 var guideScenarios = map[string][]guideScenario{
 	"bump-epoch txid=pay-1": {{txid: "pay-1", midway: true}},
 	"delay api=ListOffsets for=500ms at=request per=connection": plain,
+	"delay api=Produce topic=receipts for=100ms times=all":      plain,
 	"drop api=Produce topic=receipts then=hang":                 plain,
 
 	"error api=EndTxn client=oncelog-conformance code=INVALID_TXN_STATE":   {{txid: "billing", client: "oncelog-conformance"}},
@@ -61,10 +63,13 @@ var guideScenarios = map[string][]guideScenario{
 
 	"error api=OffsetCommit,TxnOffsetCommit group=billing idle=no code=ILLEGAL_GENERATION": {{}, {txid: "billing"}},
 
+	"error api=OffsetCommit group=shipping code=GROUP_AUTHORIZATION_FAILED times=all": {{group: "shipping", fails: "has not committed"}},
+
 	"expire api=EndTxn txid=billing*": {{txid: "billing-1"}},
 	"expire txid=pay-1":               {{txid: "pay-1", midway: true}},
 	"isolate node=2 for=10s":          inCluster,
 
+	"hold api=Fetch topic=orders for=200ms":       plain,
 	"hold-markers api=EndTxn for=200ms times=all": transactional,
 
 	"kill api=EndTxn txid=billing":                       {{cluster: true, txid: "billing"}},
@@ -239,6 +244,9 @@ func (s guideScenario) start(c *devCluster) (*billing, <-chan struct{}) {
 	written, options := make(chan struct{}), []kgo.Opt{kgo.DefaultProduceTopic("receipts"), kgo.DisableAutoCommit()}
 	if s.client != "" {
 		options = append(options, kgo.ClientID(s.client))
+	}
+	if s.group != "" {
+		options = append(options, kgo.ConsumerGroup(s.group))
 	}
 	if s.txid != "" {
 		options = append(options, kgo.TransactionalID(s.txid))

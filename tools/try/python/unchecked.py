@@ -1,4 +1,4 @@
-"""Writes a receipt for each order with kafka-python, whose flush raises no error for a failed write."""
+"""Writes a receipt for each order. kafka-python's flush ignores a failed write."""
 
 import os
 
