@@ -102,7 +102,8 @@ type batchRange struct {
 //     empties it. A marker of the same epoch does not, because the sequence numbers then continue in the next transaction.
 //   - Each batch in the window begins with the sequence number after that of the previous one's last record, and all are
 //     of the current epoch, because check has accepted no other. So a retry of one of them is recognized and not stored
-//     again, and a retry of an older batch is rejected.
+//     again, and a retry of an older batch is rejected. As in Kafka, batches with the epoch -1 are an exception, and
+//     can have any sequence number: the window can have gaps, and an older batch is stored again.
 //   - txnFirstOffset is the offset of the first transactional batch since the last marker. So a producer has at most one
 //     open transaction here, and only a marker ends it; a higher epoch alone does not.
 //

@@ -36,13 +36,15 @@ import (
 //   - A segment never changes once a view contains it, apart from the caches behind its pointers. So readers need no
 //     lock. An append changes a copy of the active segment, and only adds elements to the ends of its slices.
 //   - The first size bytes of the .log file are whole batches, in the order of their offsets, which lie in [base, next).
-//     Readers must not read beyond size, where an append may be writing. This holds only while the segment is in the
-//     current view: a truncation shortens the file in place, and later appends write other batches there.
+//     Readers must not read beyond size, where an append may be writing. This holds only until a truncation or the
+//     installation of a snapshot begins: a truncation shortens or deletes files before it stores its view, and later
+//     appends write other batches there.
 //   - In the Raft part, the batches cover [base, next) without gaps, and there is one row for each index from firstIndex
 //     to lastIndex(). A sealed segment has at least one batch, so no two segments have the same base and file name.
 //   - In the clean prefix, rows is 0, and offsets can be missing, because compaction has removed their records.
 //   - The last offset of each batch minus base fits in an int32, which is how the indexes store it.
-//   - The active segment has its indexes in memory, and no seal. Any other segment has them in files, and has a seal.
+//   - The active segment has its indexes in memory, and sums is nil. Any other segment has them in files, and has sums.
+//     Its seal can be missing, because a damaged index in the Raft part deletes it. A truncation can leave an outdated one.
 type segment struct {
 	files  *segmentFiles
 	base   int64 // the first offset of its range; the files are named after it
@@ -102,8 +104,9 @@ func (h *hints) load(relative int64) (position int64, ok bool) {
 }
 
 // A view is the list of the log's segments at one moment. It never changes: the writer first writes the files, and then
-// stores a new view in Log.view. A view keeps no file open, so retention, compaction or a truncation can remove or
-// shorten the files of an older view. If a read fails for that reason, Log.retryRead repeats it with the current view.
+// stores a new view in Log.view. Only the installation of a snapshot stores an empty view before its files exist.
+// A view keeps no file open, so retention, compaction or a truncation can remove or shorten the files of an older view.
+// If a read fails for that reason, Log.retryRead repeats it with the current view.
 //
 // Invariants:
 //

@@ -55,7 +55,8 @@ type round struct {
 //     proposal stays queued. After a round, the caller of its first entry does so, even if that entry has failed.
 //   - queue, uncommitted and guards are empty unless this replica leads. The end of a leadership fails all proposals
 //     that have not completed, except those that are being checked or written, and the duplicates of a round that is
-//     being written. These complete when the check or the write is done.
+//     being written. These complete when the check or the write is done. A duplicate whose original the round has
+//     already stored succeeds if its acks are satisfied.
 //   - Proposals are queued only when the leadership is ready, which means that an entry of its own term is committed.
 //   - Tickets are never reused, and the current round has the newest ones. So a proposal that has failed while it was
 //     still in Raft's queue is never stored, and its caller may reuse the batch's memory.
