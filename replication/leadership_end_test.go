@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -151,6 +152,29 @@ func TestAbortedRoundEndsWithItsLastWrite(t *testing.T) {
 			t.Error("the round has not ended after its write")
 		}
 	})
+}
+
+// An entry without records takes no offset, so its write does not confirm the duplicate of a batch at offset 0.
+func TestDuplicateFailsIfOnlyAnEntryWithoutRecordsIsStored(t *testing.T) {
+	for _, kind := range []log.Kind{log.KindVoid, log.KindLogStart} {
+		inCluster(t, func(t *testing.T, _ *cluster, lead *Partition) {
+			o, r := &lead.proposer, roundOf(lead, 2)
+			r.entries[0].kind = kind
+			retry := newTestProposal()
+			retry.outcome = duplicateInRound
+			retry.acks = 1
+			r.duplicates = []*proposal{retry}
+
+			first := o.claimProposal(r.term, r.firstTicket, r.term)
+			o.finishStore([]*proposal{first}, nil, nil)
+			o.stepDown(lead.group.Load(), errNotLeader)
+
+			wantRefused(t, "the original", r.entries[1].err)
+			if !errors.Is(retry.err, kerr.NotLeaderForPartition) {
+				t.Errorf("the duplicate, after an entry of kind %v: %v, want NOT_LEADER_OR_FOLLOWER", kind, retry.err)
+			}
+		})
+	}
 }
 
 // The caller that must start the next round does not return before its own round has ended, although it has its result.

@@ -34,6 +34,8 @@ import (
 //     term than that of the check, aborts the round: broken is set, and all unclaimed entries fail. So the stored part
 //     of a round is always a prefix of it, and each stored batch follows all batches that it was checked against.
 //   - pending is the number of entries in the phases proposed and storing. The round ends when that is 0.
+//   - end is the offset after the last batch that the round has stored, or 0 if there is none. So the original of a
+//     duplicate is stored exactly if its last offset is below end.
 type round struct {
 	term        uint64 // in which the proposals were checked
 	firstTicket uint64
@@ -42,7 +44,7 @@ type round struct {
 	duplicates  []*proposal // retries whose originals are in entries; they are not stored, and share the originals' fate
 	pending     int
 	broken      bool
-	end         int64 // offset after the last stored batch
+	end         int64
 }
 
 // A proposer serializes the appends of one replica, in rounds. It also publishes the leadership and how far the log is committed.
@@ -96,7 +98,7 @@ type proposer struct {
 	moved     wakeup // the view was replaced
 	progress  wakeup // a follower caught up further, or the leadership ended
 
-	elected chan error // not nil while a new group elects this node, which is already published as the leader
+	elected chan error // not nil while a new group elects this node, which the view already names as the leader
 
 	transferring atomic.Bool // Partition.Transfer holds the append token
 
@@ -277,7 +279,9 @@ func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) 
 			o.completeLocked(q, err)
 			continue
 		}
-		r.end = max(r.end, q.last+1)
+		if q.kind == log.KindBatch { // other entries have no offsets
+			r.end = max(r.end, q.last+1)
+		}
 		o.awaitCommitLocked(q)
 	}
 	if r != nil {
@@ -330,7 +334,8 @@ func (o *proposer) endRoundLocked(r *round) {
 	wakeCaller(r.entries[0])
 }
 
-// isCommittedLocked reports whether q is committed on as many replicas as it requires or, for a log start entry, applied.
+// isCommittedLocked reports whether q is committed on as many replicas as it requires. An entry that raises the log start
+// offset must also be applied.
 func (o *proposer) isCommittedLocked(q *proposal) bool {
 	switch {
 	case q.kind == log.KindLogStart:
