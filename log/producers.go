@@ -27,9 +27,14 @@ import (
 //     batch's header. apply rejects nothing. So a follower that becomes the leader already has the state.
 //
 // The state follows the stored entries, including those that Raft has not committed yet. After a truncation or a
-// restart, it is rebuilt from a snapshot file and the rows after it. If no such file is left, the rebuild starts from the
-// batches that retention and compaction have kept (producersOfClean). A producer's window can then have gaps, and its
-// epoch and open transaction can be missing or differ from those on other replicas, despite the invariants below.
+// restart, it is rebuilt from a snapshot file, which is a local copy of the state at one entry, and the rows after it.
+// The invariants below do not hold across these two repairs:
+//
+//   - If no snapshot file is left, the rebuild starts from the batches that retention and compaction have kept
+//     (producersOfClean). A producer's window can then have gaps, and its epoch and open transaction can be missing or
+//     differ from those on other replicas.
+//   - If a power failure leaves the log of a partition's only replica ending below its start, repairStart discards the
+//     log with all producers and their open transactions.
 
 // windowSize is the number of batches per producer that are remembered to detect duplicates. A client has at most five
 // in flight. Source: KIP-98.

@@ -24,8 +24,8 @@ import (
 //
 // In the Raft part, each entry has a row: a structure of fixed size in the segment's .raft file, which maps the entry's
 // index to its term, its offsets and its position in the .log file. The clean prefix has no rows, so Raft cannot read
-// its entries. The boundary is the newest entry whose row compaction or retention has removed, or, after a snapshot from the
-// leader has replaced the log, the last entry that this snapshot covers.
+// its entries. The boundary is the newest entry that has no row any more. Compaction and retention move it when they
+// remove rows. So does a replacement of the whole log, by a snapshot from the leader or by repairStart.
 //
 // docs/internals/format/log.md describes the files.
 
@@ -60,7 +60,7 @@ type segment struct {
 	sparseIndex              // finds the position of an offset, and the offset of a timestamp
 	aborted     []AbortedTxn // the transactions whose abort marker is in this segment
 
-	sums        *sums        // the seal; nil in the active segment
+	sums        *sums        // the contents of the seal; nil in the active segment
 	abortedTxns *abortedList // caches the transaction index file, which holds aborted once the segment is sealed
 	hints       *hints
 

@@ -104,7 +104,7 @@ const (
 // follows from the versions of its requests.
 const (
 	TV0 int16 = 0 // KIP-98
-	TV1 int16 = 1 // the same protocol, stored form v1
+	TV1 int16 = 1 // the same protocol; only in Kafka does it select another storage format
 	TV2 int16 = 2 // KIP-890 part 2: each transaction has its own epoch
 )
 
@@ -134,7 +134,9 @@ func compareParticipants(a, b Participant) int {
 // Invariants of the stored states of one id, from its first record until it expires:
 //
 //   - A Prepare state is final: the only next state is the matching Complete state, whatever request, timeout or
-//     failover comes. It is stored before the first marker is sent, so all participants get the same outcome.
+//     failover comes. It is stored before the first marker is sent, so all participants get the same outcome. Only
+//     an operator's abort (WriteTxnMarkers, KIP-664) bypasses the coordinator: as in Kafka, that partition then aborts
+//     even if the transaction commits.
 //   - A Complete state is stored only when each participant has committed its marker, or its topic is deleted. So the
 //     next transaction begins after the markers of this one. A participant that already has the marker's epoch, and no
 //     open transaction of the producer, confirms the marker without storing it.
