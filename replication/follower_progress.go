@@ -29,7 +29,8 @@ import (
 //   - The follower has confirmed that its log equals the leader's up to match, so match <= the leader's last index.
 //     Responses can arrive out of order, so match only rises between two resets.
 //   - commitSent <= match, because a follower commits only entries that it is known to hold. commitSent falls to 0
-//     whenever the follower may have forgotten its commit index, so that the leader sends that again.
+//     when the leader sees a sign that the follower has restarted, so that it sends the commit index again. The signs are a
+//     failed append, a new connection, and a shorter log.
 //   - confirmed <= contact and caughtUp <= contact, and none of the three falls between two resets. confirmed is the time
 //     of a request, not of its response: the follower accepted this leader at some moment after that, but may have voted
 //     for another before the response arrived.

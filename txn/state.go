@@ -150,6 +150,10 @@ func compareParticipants(a, b Participant) int {
 //     NextProducerID is set only in a Prepare state of TV2 whose epoch is above LastEpoch, because the markers still
 //     need the old id.
 //   - Dead and PrepareEpochFence are never stored as states.
+//
+// All this assumes that no committed entry is lost. A power failure or an unclean recovery can break that; see
+// docs/concepts/guarantees.md. An id can then return to an earlier state and epoch, and its participants can get
+// different outcomes.
 type Transaction struct {
 	State         State
 	ProducerID    int64
