@@ -102,7 +102,7 @@ type batchRange struct {
 // Invariants:
 //
 //   - epoch is the highest epoch of the batches and markers that were applied, so apply never lowers it. It can fall when
-//     a truncation removes these entries, and when the producer expires.
+//     a truncation, a power failure or a snapshot from the leader removes these entries, and when the producer expires.
 //   - window[:count] holds the newest batches that have sequence numbers, oldest first, and at most five. A higher epoch
 //     empties it. A marker of the same epoch does not, because the sequence numbers then continue in the next transaction.
 //   - Each batch in the window begins with the sequence number after that of the previous one's last record, and all are
@@ -113,8 +113,9 @@ type batchRange struct {
 //     open transaction here, and only a marker ends it; a higher epoch alone does not.
 //
 // A producer that has expired is unknown again, and check accepts any epoch from it. It also accepts any sequence
-// number, unless ProduceInfo.TV2 or ProduceInfo.Verifying restricts that. A replica that still remembers the producer
-// applies that batch too, so its window can then break the third invariant.
+// number, unless ProduceInfo.TV2 or ProduceInfo.Verifying restricts that. The log does not record an expiry. So a
+// replica that still remembers the producer, or that rebuilds its state from earlier rows, applies that batch too. Its
+// window can then break the third invariant.
 type producer struct {
 	id               int64
 	epoch            int16 // noEpoch if the producer is unknown
