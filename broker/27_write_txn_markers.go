@@ -65,5 +65,5 @@ func (b *core) abortHanging(ctx context.Context, topic string, partition int32, 
 	}
 	b.server.LogLimited(slog.LevelWarn, "a client aborts a hanging transaction",
 		"topic", topic, "partition", partition, "producer_id", m.ProducerID, "producer_epoch", m.ProducerEpoch)
-	return p.AppendMarker(ctx, log.Marker{ProducerID: m.ProducerID, Epoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch})
+	return p.AppendMarker(ctx, log.Marker{ProducerID: m.ProducerID, Epoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch}, nil)
 }

@@ -195,15 +195,22 @@ func (b *core) heardPeers() []int32 {
 	return b.member.Heard(b.peers())
 }
 
-// leaderOf returns the id of a partition's leader, or -1 if none is known. It queries another node if there is no usable
-// local replica.
+// leaderOf returns the id of a partition's leader, or -1 if none is known.
 func (b *core) leaderOf(ctx context.Context, t *topic, partition int32) int32 {
-	if t.isUsable(int(partition)) {
-		return t.partitions[partition].Leadership().Serving()
-	}
-	leader := b.stateOf(t, int(partition), b.remotePartitionStates(ctx, t)).leader
-	if leader == b.nodeID() { // the other node has not noticed yet that this replica is gone
-		return -1
-	}
+	leader, _ := b.leadershipOf(ctx, t, partition)
 	return leader
+}
+
+// leadershipOf returns the id of a partition's leader, or -1 if none is known, and its leader epoch. It queries another
+// node if there is no usable local replica.
+func (b *core) leadershipOf(ctx context.Context, t *topic, partition int32) (leader, epoch int32) {
+	if t.isUsable(int(partition)) {
+		l := t.partitions[partition].Leadership()
+		return l.Serving(), l.Epoch
+	}
+	state := b.stateOf(t, int(partition), b.remotePartitionStates(ctx, t))
+	if state.leader == b.nodeID() { // the other node has not noticed yet that this replica is gone
+		return -1, -1
+	}
+	return state.leader, state.epoch
 }

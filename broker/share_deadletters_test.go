@@ -216,7 +216,7 @@ func TestMarkersGetNoDeadLetters(t *testing.T) {
 	sharing(t, nil, nil, func(t *testing.T, b *core, member func(string) *sharer) {
 		lettersTo(t, b, "dlq.t", map[string]string{})
 		anna := member("anna")
-		if err := anna.topic.partitions[0].AppendMarker(t.Context(), log.Marker{ProducerID: 7}); err != nil {
+		if err := anna.topic.partitions[0].AppendMarker(t.Context(), log.Marker{ProducerID: 7}, nil); err != nil {
 			t.Fatal(err)
 		}
 		put(t, b, "t", 0, batchOf(record.NoProducer(), "a"), nil)

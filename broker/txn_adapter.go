@@ -62,10 +62,11 @@ func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 	if t == nil {
 		return err
 	}
-	leader := m.b.leaderOf(ctx, t, w.Partition)
+	leader, epoch := m.b.leadershipOf(ctx, t, w.Partition)
 	if leader < 0 || leader == m.b.nodeID() {
 		return m.writeLocalMarker(ctx, w)
 	}
+	w.LeaderEpoch = epoch
 	result, err := m.b.askPeer[kafkaerr.Remote](ctx, leader, peerMarker, w)
 	if err != nil {
 		return fmt.Errorf("marker for %v: %w", w, err)
@@ -76,9 +77,6 @@ func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 // writeLocalMarker appends the marker w to a partition that this node leads, unless the partition's state shows that it
 // is a duplicate.
 func (m markers) writeLocalMarker(ctx context.Context, w txn.Marker) error {
-	if err := m.b.markerSessions.Accept(w); err != nil {
-		return err
-	}
 	_, p, err := m.b.participant(w.Participant)
 	if err != nil {
 		return err
@@ -86,9 +84,17 @@ func (m markers) writeLocalMarker(ctx context.Context, w txn.Marker) error {
 	if !p.Leadership().Ready {
 		return fmt.Errorf("marker for %v: %w", w, kerr.NotLeaderForPartition)
 	}
-	return p.AppendMarker(ctx, log.Marker{
-		ProducerID: w.ProducerID, Epoch: w.ProducerEpoch, CoordinatorEpoch: w.CoordinatorEpoch, Commit: w.Commit, TV2: w.TV2,
-	})
+	marker := log.Marker{ProducerID: w.ProducerID, Epoch: w.ProducerEpoch, CoordinatorEpoch: w.CoordinatorEpoch, Commit: w.Commit, TV2: w.TV2}
+	return p.AppendMarker(ctx, marker, func(leaderEpoch int32) error { return m.admit(w, leaderEpoch) })
+}
+
+// admit rejects the marker w if it may be a late copy of one that has been written since. That was either in this
+// leadership, and then in a later session, or in another leadership.
+func (m markers) admit(w txn.Marker, leaderEpoch int32) error {
+	if w.LeaderEpoch > 0 && w.LeaderEpoch != leaderEpoch {
+		return fmt.Errorf("marker for %v was sent for leader epoch %d, not %d: %w", w, w.LeaderEpoch, leaderEpoch, kerr.NotLeaderForPartition)
+	}
+	return m.b.markerSessions.Accept(w)
 }
 
 // coordinatorRetry is the delay before retrying a coordinator that did not respond or is being elected.

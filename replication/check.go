@@ -219,6 +219,12 @@ func (c *roundCheck) isTransactionOpen(b record.Batch) bool {
 // marker that was already written is a duplicate: nothing is appended, and the caller gets its result once everything
 // up to the current log end is committed.
 func (c *roundCheck) checkMarker(q *proposal) {
+	if q.admit != nil {
+		if err := q.admit(int32(c.lead.term)); err != nil {
+			q.outcome, q.err = refused, err
+			return
+		}
+	}
 	need, err := c.tentative.CheckMarker(*q.marker)
 	c.proposer.dropGuard(q.marker.ProducerID)
 	switch {

@@ -158,7 +158,7 @@ func TestFirstAppendOfATransaction(t *testing.T) {
 			t.Error(err)
 		}
 		unused := openUnused(t, n, 1)
-		if err := unused.AppendMarker(t.Context(), log.Marker{ProducerID: 5, Commit: true}); err != nil {
+		if err := unused.AppendMarker(t.Context(), log.Marker{ProducerID: 5, Commit: true}, nil); err != nil {
 			t.Errorf("a marker in a partition that was never used: %v", err)
 		}
 	})

@@ -25,7 +25,7 @@ func TestOneMarkerForATransaction(t *testing.T) {
 				t.Errorf("transaction %d is open: last stable offset %d", i, p.LastStableOffset())
 			}
 			for range 3 {
-				if err := p.AppendMarker(t.Context(), log.Marker{ProducerID: 7, Commit: true}); err != nil {
+				if err := p.AppendMarker(t.Context(), log.Marker{ProducerID: 7, Commit: true}, nil); err != nil {
 					t.Fatal(err)
 				}
 			}

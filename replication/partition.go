@@ -362,11 +362,14 @@ func (p *Partition) acquireQueueBytes(ctx context.Context, size int64, deadline 
 // partition's producer state shows that the marker was written before, nothing is
 // appended.
 //
-// Errors: those of Append, and TRANSACTION_COORDINATOR_FENCED.
-func (p *Partition) AppendMarker(ctx context.Context, m log.Marker) error {
+// If admit is not nil, it is called with the leader epoch when the marker takes its place among the appends, and its error
+// rejects the marker. No append can overtake a marker that it has admitted. It must not block.
+//
+// Errors: those of Append and admit, and TRANSACTION_COORDINATOR_FENCED.
+func (p *Partition) AppendMarker(ctx context.Context, m log.Marker, admit func(leaderEpoch int32) error) error {
 	control := record.Control{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
 	batch := record.NewMarker(m.ProducerID, m.Epoch, control, time.Now().UnixMilli())
-	return p.propose(ctx, &proposal{kind: log.KindBatch, data: batch, marker: &m, acks: -1, wake: make(chan struct{}, 1)})
+	return p.propose(ctx, &proposal{kind: log.KindBatch, data: batch, marker: &m, admit: admit, acks: -1, wake: make(chan struct{}, 1)})
 }
 
 // DeleteRecords raises the log start offset on all replicas to offset, or to the high watermark if offset is -1, and

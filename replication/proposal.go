@@ -39,8 +39,9 @@ type proposal struct {
 	lease     *lease.Lease // if not nil, keeps data readable after the caller has returned
 	info      log.ProduceInfo
 	guard     *Guard
-	marker    *log.Marker // if set, data is its control batch, and checkMarker checks it
-	epoch     int32       // the only leader epoch in which it may be stored; 0 for any
+	marker    *log.Marker                   // if set, data is its control batch, and checkMarker checks it
+	admit     func(leaderEpoch int32) error // of AppendMarker
+	epoch     int32                         // the only leader epoch in which it may be stored; 0 for any
 	acks      int16
 	minInSync int           // number of voters that must hold it; 0 for the majority that commits it
 	deadline  time.Time     // of the wait for the commit; zero for none

@@ -31,9 +31,35 @@ func onOne(t *testing.T, test func(t *testing.T, p *Partition)) {
 
 func mark(t *testing.T, p *Partition, m log.Marker) {
 	t.Helper()
-	if err := p.AppendMarker(t.Context(), m); err != nil {
+	if err := p.AppendMarker(t.Context(), m, nil); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// A marker is admitted when its turn comes, not when it is queued. A rejected one leaves the transaction open.
+func TestAMarkerIsAdmittedInItsTurn(t *testing.T) {
+	onOne(t, func(t *testing.T, p *Partition) {
+		mustAppend(t, p, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: p.Guard(1)})
+		errLate := errors.New("a late copy")
+		var verdict error
+		admit := func(epoch int32) error {
+			if want := p.Leadership().Epoch; epoch != want {
+				t.Errorf("admitted in epoch %d, want %d", epoch, want)
+			}
+			return verdict
+		}
+		release := holdAppends(t, p)
+		queued := inBackground(func() error { return p.AppendMarker(t.Context(), log.Marker{ProducerID: 1, Commit: true}, admit) })
+		synctest.Wait()
+		verdict = errLate
+		release()
+		if err := resultOf(t, queued); !errors.Is(err, errLate) {
+			t.Errorf("%v, want the error of admit", err)
+		}
+		if p.HighWatermark() != 1 || p.LastStableOffset() != 0 {
+			t.Errorf("high watermark %d and last stable offset %d, want 1 and 0", p.HighWatermark(), p.LastStableOffset())
+		}
+	})
 }
 
 func TestTransactionHoldsTheLastStableOffset(t *testing.T) {
@@ -172,7 +198,7 @@ func TestWithdrawnBatchBlocksNoOther(t *testing.T) {
 func TestFencedProducerBlocksNoOther(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		mustAppend(t, p, Append{Batch: txnBatch(1, 1, 0), Acks: -1, Guard: p.GuardFrom(1, 1, 0)})
-		if err := p.AppendMarker(t.Context(), log.Marker{ProducerID: 1, Epoch: 1, Commit: true}); err != nil {
+		if err := p.AppendMarker(t.Context(), log.Marker{ProducerID: 1, Epoch: 1, Commit: true}, nil); err != nil {
 			t.Fatal(err)
 		}
 		zombie := p.GuardFrom(1, 0, 0)
@@ -206,7 +232,7 @@ func TestRepeatedMarkerAppendsNothing(t *testing.T) {
 		m := log.Marker{ProducerID: 1, Epoch: 1, CoordinatorEpoch: 5, Commit: true, TV2: true}
 		results := make(chan error)
 		for range 4 {
-			go func() { results <- p.AppendMarker(t.Context(), m) }()
+			go func() { results <- p.AppendMarker(t.Context(), m, nil) }()
 		}
 		for range 4 {
 			if err := <-results; err != nil {
@@ -224,7 +250,7 @@ func TestRepeatedMarkerAppendsNothing(t *testing.T) {
 			{"older coordinator", log.Marker{ProducerID: 1, Epoch: 2, CoordinatorEpoch: 4, TV2: true}, kerr.TransactionCoordinatorFenced},
 			{"older epoch", log.Marker{ProducerID: 1, Epoch: 0, CoordinatorEpoch: 5, TV2: true}, kerr.InvalidProducerEpoch},
 		} {
-			if err := p.AppendMarker(t.Context(), c.m); !errors.Is(err, c.want) {
+			if err := p.AppendMarker(t.Context(), c.m, nil); !errors.Is(err, c.want) {
 				t.Errorf("%s: %v", c.name, err)
 			}
 		}
@@ -239,7 +265,7 @@ func TestMarkerIsAnsweredAfterItsCommit(t *testing.T) {
 		c.isolate(1)
 		m := log.Marker{ProducerID: 1, Commit: true}
 		for _, attempt := range []string{"first", "repeat"} {
-			if err := lead.AppendMarker(within(1e9), m); !errors.Is(err, kerr.RequestTimedOut) {
+			if err := lead.AppendMarker(within(1e9), m, nil); !errors.Is(err, kerr.RequestTimedOut) {
 				t.Errorf("%s without followers: %v, want REQUEST_TIMED_OUT", attempt, err)
 			}
 		}

@@ -38,13 +38,16 @@ type Marker struct {
 	// CoordinatorTopic is the topic id of __transaction_state, which Markers may fill in. Coordinator epochs restart if
 	// the topic is deleted and recreated.
 	CoordinatorTopic [16]byte
+	// LeaderEpoch, which Markers may fill in, is the only leader epoch of the participant in which the marker may be
+	// written; 0 for any. A leader that loses the partition and gets it back has not seen the sessions in between.
+	LeaderEpoch int32
 }
 
 // Markers delivers markers to the participants.
 //
 // WriteMarker returns nil once the transaction has ended on the partition and the entry that ends it is committed.
-// After any error, the coordinator sends the same marker again. Unless ctx has ended, WriteMarker therefore returns
-// only when its attempt can no longer take effect.
+// After any error, the coordinator sends the same marker again. Unless ctx has ended, a failed attempt must therefore
+// have no effect once a later one has succeeded.
 type Markers interface {
 	WriteMarker(ctx context.Context, m Marker) error
 }

@@ -67,7 +67,7 @@ func TestReplica(t *testing.T) {
 			}
 			wantErr(t, transactional(nil), replication.ErrGuardGone)
 			wantErr(t, transactional(s.Guard(5)), nil)
-			wantErr(t, p.AppendMarker(t.Context(), log.Marker{ProducerID: 5, Epoch: 0, Commit: true}), nil)
+			wantErr(t, p.AppendMarker(t.Context(), log.Marker{ProducerID: 5, Epoch: 0, Commit: true}, nil), nil)
 			wantErr(t, r.View(t.Context(), func(v *kv) {
 				if v.markers != 1 || v.values["g"] != "1" {
 					t.Errorf("got %d markers, value %q", v.markers, v.values["g"])

@@ -73,11 +73,11 @@ var brokerBugs = []Bug{
 	{
 		Name: "marker-twice", Does: "a marker is written twice", Simulated: true,
 		Edits: []Edit{
-			{File: "replication/partition.go", Is: `	return p.propose(ctx, &proposal{kind: log.KindBatch, data: batch, marker: &m, acks: -1, wake: make(chan struct{}, 1)})`,
+			{File: "replication/partition.go", Is: `	return p.propose(ctx, &proposal{kind: log.KindBatch, data: batch, marker: &m, admit: admit, acks: -1, wake: make(chan struct{}, 1)})`,
 				Becomes: `	if BUG {
-		_ = p.propose(ctx, &proposal{kind: log.KindBatch, data: append(record.Batch(nil), batch...), marker: &m, acks: -1, wake: make(chan struct{}, 1)})
+		_ = p.propose(ctx, &proposal{kind: log.KindBatch, data: append(record.Batch(nil), batch...), marker: &m, admit: admit, acks: -1, wake: make(chan struct{}, 1)})
 	}
-	return p.propose(ctx, &proposal{kind: log.KindBatch, data: batch, marker: &m, acks: -1, wake: make(chan struct{}, 1)})`},
+	return p.propose(ctx, &proposal{kind: log.KindBatch, data: batch, marker: &m, admit: admit, acks: -1, wake: make(chan struct{}, 1)})`},
 			{File: "replication/check.go", Is: `	case !need:`,
 				Becomes: `	case !need && !BUG:`},
 		},
