@@ -19,6 +19,9 @@ import (
 //     among the records that it returns. This holds because the segments and the open transactions are taken together,
 //     under Log.mu.
 //
+// Both assume that no committed entry is lost. If a majority of the replicas loses its data, a truncation can remove
+// records below the high watermark, and lower the log start.
+//
 // A View keeps no file open and need not be released. If records were removed since it was taken, a read first updates
 // the whole View to the current state, so get the offsets that accompany the records after the read. A View is not safe
 // for concurrent use.
