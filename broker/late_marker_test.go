@@ -40,17 +40,24 @@ func (c markerTap) Write(frames []byte) (int, error) {
 	return c.Conn.Write(frames)
 }
 
-// openTappedCluster starts three brokers, and stores each marker that one sends to another in last.
-func openTappedCluster(t *testing.T, last *atomic.Pointer[json.RawMessage]) map[int32]*core {
+// A markerCluster is three brokers with the topic orders, to whose only partition the TV1 producer 7 writes.
+type markerCluster struct {
+	t       *testing.T
+	brokers map[int32]*core
+	sent    atomic.Pointer[json.RawMessage] // the last marker that one broker has sent to another
+	commit  txn.Marker
+}
+
+func openMarkerCluster(t *testing.T) *markerCluster {
+	c := &markerCluster{t: t, brokers: map[int32]*core{}}
 	network := memnet.New()
 	dial := func(ctx context.Context, kind, address string) (net.Conn, error) {
 		conn, err := network.Dial(ctx, kind, address)
 		if err != nil {
 			return nil, err
 		}
-		return markerTap{conn, last}, nil
+		return markerTap{conn, &c.sent}, nil
 	}
-	brokers := map[int32]*core{}
 	for id := int32(1); id <= 3; id++ {
 		cfg := Config{Properties: growing(id, withDefaultReplicas(3)), FS: vfs.NewMem(), Listen: network.Listen, Dial: dial}
 		b, err := openCore(t.Context(), cfg)
@@ -62,51 +69,56 @@ func openTappedCluster(t *testing.T, last *atomic.Pointer[json.RawMessage]) map[
 				t.Error(err)
 			}
 		})
-		brokers[id] = b
+		c.brokers[id] = b
 	}
-	return brokers
+	orders := withTopic(t, c.brokers[1], "orders", 1)
+	c.commit = txn.Marker{Participant: txn.Participant{TopicID: orders.ID, Topic: "orders"}, ProducerID: 7, Commit: true}
+	return c
+}
+
+func (c *markerCluster) replica(id int32) *replication.Partition {
+	return c.brokers[id].topics.load().names["orders"].partitions[0]
+}
+
+func (c *markerCluster) openTransaction(leader, sequence int32) {
+	c.t.Helper()
+	p := c.replica(leader)
+	batch := batchOf(record.BuilderOptions{ProducerID: c.commit.ProducerID, BaseSequence: sequence, Transactional: true}, "order")
+	_, err := p.Append(c.t.Context(), replication.Append{Batch: batch, Acks: -1, Guard: p.Guard(c.commit.ProducerID)})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *markerCluster) transfer(from, to int32) {
+	c.t.Helper()
+	if err := c.replica(from).Transfer(c.t.Context(), to); err != nil {
+		c.t.Fatal(err)
+	}
+	synctest.Sleep(time.Second)
 }
 
 // A marker's call to a leader is delayed. The marker is stored anyway, and the TV1 producer opens its next transaction at
 // another leader. The first one leads again when the call arrives, and has seen no later session.
 func TestALateMarkerDoesNotEndTheNextTransactionAfterTheLeaderReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const producer = 7
-		var sent atomic.Pointer[json.RawMessage]
-		brokers := openTappedCluster(t, &sent)
-		orders := withTopic(t, brokers[1], "orders", 1)
-		replica := func(id int32) *replication.Partition {
-			return brokers[id].topics.load().names["orders"].partitions[0]
-		}
-		openTransaction := func(id, sequence int32) {
-			batch := batchOf(record.BuilderOptions{ProducerID: producer, BaseSequence: sequence, Transactional: true}, "order")
-			_, err := replica(id).Append(t.Context(), replication.Append{Batch: batch, Acks: -1, Guard: replica(id).Guard(producer)})
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		transfer := func(from, to int32) {
-			if err := replica(from).Transfer(t.Context(), to); err != nil {
-				t.Fatal(err)
-			}
-			synctest.Sleep(time.Second)
-		}
-		first := replica(1).Leadership().Leader
+		c := openMarkerCluster(t)
+		first := c.replica(1).Leadership().Leader
 		other := first%3 + 1
 
-		openTransaction(first, 0)
-		marker := txn.Marker{Participant: txn.Participant{TopicID: orders.ID, Topic: "orders"}, ProducerID: producer, Commit: true}
-		if err := (markers{brokers[other]}).WriteMarker(t.Context(), marker); err != nil {
+		c.openTransaction(first, 0)
+		if err := (markers{c.brokers[other]}).WriteMarker(t.Context(), c.commit); err != nil {
 			t.Fatal(err)
 		}
-		if sent.Load() == nil {
+		late := c.sent.Load()
+		if late == nil {
 			t.Fatal("no call with a marker was seen")
 		}
-		transfer(first, other)
-		openTransaction(other, 1)
-		transfer(other, first)
+		c.transfer(first, other)
+		c.openTransaction(other, 1)
+		c.transfer(other, first)
 
-		response, err := brokers[first].servePeer(t.Context(), other, slices.Concat([]byte{peerMarker}, *sent.Load()))
+		response, err := c.brokers[first].servePeer(t.Context(), other, slices.Concat([]byte{peerMarker}, *late))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,8 +129,30 @@ func TestALateMarkerDoesNotEndTheNextTransactionAfterTheLeaderReturns(t *testing
 		if err := result.Err(first); !errors.Is(err, kerr.NotLeaderForPartition) {
 			t.Errorf("the late marker got %v, want NOT_LEADER_OR_FOLLOWER", err)
 		}
-		if p := replica(first); !p.Leadership().Ready || p.LastStableOffset() != 2 {
+		if p := c.replica(first); !p.Leadership().Ready || p.LastStableOffset() != 2 {
 			t.Errorf("%+v with the last stable offset %d, want a leader with an open transaction at 2", p.Leadership(), p.LastStableOffset())
+		}
+	})
+}
+
+// A coordinator that knows the leader, but only an old epoch of it, still ends the transaction.
+func TestAMarkerWithAnOldLeaderEpochIsSentAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := openMarkerCluster(t)
+		first := c.replica(1).Leadership().Leader
+		other := first%3 + 1
+
+		c.openTransaction(first, 0)
+		p := c.replica(first)
+		c.commit.LeaderEpoch = p.Leadership().Epoch
+		c.transfer(first, other)
+		c.transfer(other, first)
+
+		if err := (markers{c.brokers[other]}).writeRemoteMarker(t.Context(), first, p.ID(), c.commit); err != nil {
+			t.Fatal(err)
+		}
+		if p.LastStableOffset() != 2 {
+			t.Errorf("the last stable offset is %d, want 2", p.LastStableOffset())
 		}
 	})
 }

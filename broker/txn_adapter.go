@@ -67,6 +67,26 @@ func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 		return m.writeLocalMarker(ctx, w)
 	}
 	w.LeaderEpoch = epoch
+	return m.writeRemoteMarker(ctx, leader, t.partitionID(int(w.Partition)), w)
+}
+
+// writeRemoteMarker has the node leader write the marker w to the partition id. If w.LeaderEpoch is out of date, it tries
+// once more with the epoch that the leader itself reports. A replica that a reassignment has removed from its group keeps an
+// old epoch until the reassignment ends.
+func (m markers) writeRemoteMarker(ctx context.Context, leader int32, id replication.PartitionID, w txn.Marker) error {
+	err := m.sendMarker(ctx, leader, w)
+	if !errors.Is(err, kerr.NotLeaderForPartition) {
+		return err
+	}
+	states := m.b.askStates(ctx, map[int32][]replication.PartitionID{leader: {id}})[leader]
+	if len(states) == 0 || states[0].Leader != leader || states[0].Epoch == w.LeaderEpoch {
+		return err
+	}
+	w.LeaderEpoch = states[0].Epoch
+	return m.sendMarker(ctx, leader, w)
+}
+
+func (m markers) sendMarker(ctx context.Context, leader int32, w txn.Marker) error {
 	result, err := m.b.askPeer[kafkaerr.Remote](ctx, leader, peerMarker, w)
 	if err != nil {
 		return fmt.Errorf("marker for %v: %w", w, err)
