@@ -41,8 +41,7 @@ func (t *TentativeProducers) Check(b record.Batch, info ProduceInfo) (CheckResul
 }
 
 // CheckMarker validates a transaction marker against the producer state, including the batches accepted but not yet
-// stored. If needAppend is false, the marker was already written, and the request succeeds once the current log end is
-// committed.
+// stored. If needAppend is false, the marker was already written, or the producer has nothing to end here.
 //
 // Errors: TransactionCoordinatorFenced, InvalidProducerEpoch.
 func (t *TentativeProducers) CheckMarker(m Marker) (needAppend bool, err error) {

@@ -119,7 +119,6 @@ type roundCheck struct {
 	proposer  *proposer
 	lead      *leaderTerm
 	tentative *log.TentativeProducers
-	end, next int64 // log end before the round, and after the batches accepted so far
 }
 
 // checkOrRefuse validates the proposals that the leader is about to append together, and sets their outcomes. If the
@@ -140,8 +139,7 @@ func (o *proposer) checkOrRefuse(lead *leaderTerm, proposals []*proposal) {
 // checkProposals validates each proposal against the leader epoch and the producer state, in order, and sets its
 // outcome: accepted, duplicate or refused. The caller must hold the append token.
 func (o *proposer) checkProposals(lead *leaderTerm, proposals []*proposal) {
-	end := lead.group.log.EndOffset()
-	c := &roundCheck{proposer: o, lead: lead, tentative: lead.group.log.TentativeProducers(), end: end, next: end}
+	c := &roundCheck{proposer: o, lead: lead, tentative: lead.group.log.TentativeProducers()}
 	for _, q := range proposals {
 		switch {
 		case q.epoch > 0 && q.epoch != int32(lead.term):
@@ -184,7 +182,7 @@ func (c *roundCheck) checkBatch(q *proposal) {
 		err = gone
 	}
 	if err == nil {
-		err = c.install(b)
+		_, err = c.tentative.Install(b)
 	}
 	if err != nil {
 		q.outcome, q.err = refused, err
@@ -216,8 +214,8 @@ func (c *roundCheck) isTransactionOpen(b record.Batch) bool {
 }
 
 // checkMarker validates a transaction marker, sets the outcome of q, and removes the producer's verification guard. A
-// marker that was already written is a duplicate: nothing is appended, and the caller gets its result once everything
-// up to the current log end is committed.
+// marker that was already written becomes a void entry. Its commit shows that the original is committed, and that no
+// other replica has taken over, in whose log the producer could have an open transaction.
 func (c *roundCheck) checkMarker(q *proposal) {
 	if q.admit != nil {
 		if err := q.admit(int32(c.lead.term)); err != nil {
@@ -231,25 +229,15 @@ func (c *roundCheck) checkMarker(q *proposal) {
 	case err != nil:
 		q.outcome, q.err = refused, err
 	case !need:
-		q.outcome = duplicate
-		q.last = c.next - 1
-		q.coveredBy = c.lead.group.log.LastIndex()
-		if c.next > c.end {
-			q.outcome = duplicateInRound
-		}
+		q.kind = log.KindVoid
+		q.data = nil
+		q.marker = nil
+		q.outcome = accepted
 	default:
-		if err := c.install(q.batch()); err != nil {
+		if _, err := c.tentative.Install(q.batch()); err != nil {
 			q.outcome, q.err = refused, err
 			return
 		}
 		q.outcome = accepted
 	}
-}
-
-func (c *roundCheck) install(b record.Batch) error {
-	base, err := c.tentative.Install(b)
-	if err == nil {
-		c.next = base + int64(b.LastOffsetDelta()) + 1
-	}
-	return err
 }

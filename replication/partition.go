@@ -359,8 +359,8 @@ func (p *Partition) acquireQueueBytes(ctx context.Context, size int64, deadline 
 }
 
 // AppendMarker writes a transaction marker and returns once it is committed. If the
-// partition's producer state shows that the marker was written before, nothing is
-// appended.
+// partition's producer state shows that the marker was written before, only an entry
+// without offsets is appended.
 //
 // If admit is not nil, it is called with the leader epoch when the marker takes its place among the appends, and its error
 // rejects the marker. No append can overtake a marker that it has admitted. It must not block.

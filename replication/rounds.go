@@ -35,8 +35,7 @@ import (
 //     of a round is always a prefix of it, and each stored batch follows all batches that it was checked against.
 //   - pending is the number of entries in the phases proposed and storing. The round ends when that is 0.
 //   - end is the offset after the last batch that the round has stored, or 0 if there is none. So the original of a
-//     duplicate is stored if its last offset is below end, and otherwise the duplicate fails. A marker that needs no append
-//     takes the last batch accepted before it for its original, so it can fail needlessly. Its coordinator then retries.
+//     duplicate is stored if its last offset is below end, and otherwise the duplicate fails.
 type round struct {
 	term        uint64 // in which the proposals were checked
 	firstTicket uint64

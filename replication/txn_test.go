@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -309,27 +310,37 @@ func TestNextGuardDoesNotAdmitALateBatch(t *testing.T) {
 	})
 }
 
-// A copy of a marker that is in the same round as the original depends on that round: it must fail if the original is
-// not stored. A copy of a stored marker only waits for its commit.
+// A copy of a marker follows the original as an entry without offsets, so it fails if the original is not committed.
 func TestCopyOfAMarkerDependsOnTheOriginal(t *testing.T) {
-	onOne(t, func(t *testing.T, p *Partition) {
-		guard := p.Guard(1)
-		mustAppend(t, p, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: guard})
-		m := log.Marker{ProducerID: 1, Commit: true}
-		checkTwoCopies := func(wantFirst, wantSecond outcome) {
-			t.Helper()
-			synctest.Wait() // no append is in progress
-			batch := record.NewMarker(1, 0, record.Control{Commit: true}, 1)
-			first := &proposal{kind: log.KindBatch, data: batch, marker: &m}
-			second := &proposal{kind: log.KindBatch, data: batch, marker: &m}
-			p.proposer.checkProposals(p.proposer.lead, []*proposal{first, second})
-			if first.outcome != wantFirst || second.outcome != wantSecond || second.last != 1 {
-				t.Errorf("outcomes %d and %d, which waits for offset %d; want %d and %d, and offset 1",
-					first.outcome, second.outcome, second.last, wantFirst, wantSecond)
-			}
+	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+		mustAppend(t, lead, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: lead.Guard(1)})
+		release := holdAppends(t, lead)
+		write := func() error { return lead.AppendMarker(t.Context(), log.Marker{ProducerID: 1, Commit: true}, nil) }
+		first, second := inBackground(write), inBackground(write)
+		synctest.Wait()
+		c.disk[1].SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: "*.log", Error: vfs.EIO})
+		release()
+		if errFirst, errSecond := resultOf(t, first), resultOf(t, second); errFirst == nil || errSecond == nil {
+			t.Errorf("%v and %v, want two errors", errFirst, errSecond)
 		}
-		checkTwoCopies(accepted, duplicateInRound)
-		mark(t, p, m)
-		checkTwoCopies(duplicate, duplicate)
+	})
+}
+
+// A replaced leader has no open transaction of a TV1 producer, which has opened its next one at the new leader. It must
+// not take that transaction's marker for a copy of the last one.
+func TestReplacedLeaderConfirmsNoMarker(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
+		mustAppend(t, lead, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: lead.Guard(1)})
+		mark(t, lead, log.Marker{ProducerID: 1, Commit: true})
+		c.isolate(1)
+		c.elect(2)
+		next := c.partition(2)
+		mustAppend(t, next, Append{Batch: txnBatch(1, 0, 1), Acks: -1, Guard: next.Guard(1)})
+		if !lead.Leadership().Ready {
+			t.Fatal("the old leader has noticed its replacement")
+		}
+		if err := lead.AppendMarker(within(time.Second), log.Marker{ProducerID: 1}, nil); err == nil {
+			t.Error("the old leader has confirmed the abort, but the transaction is still open")
+		}
 	})
 }

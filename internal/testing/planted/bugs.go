@@ -221,7 +221,7 @@ var brokerBugs = []Bug{
 		Edits: []Edit{
 			{File: "replication/check.go", Is: `		if result.Pending {`,
 				Becomes: `		if BUG {
-			q.base = c.next
+			q.base = c.lead.group.log.EndOffset()
 		}
 		if result.Pending {`},
 		},
