@@ -62,36 +62,56 @@ func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 	if t == nil {
 		return err
 	}
-	leader, epoch := m.b.leadershipOf(ctx, t, w.Partition)
-	if leader < 0 || leader == m.b.nodeID() {
+	var known peerState
+	known.Leader, known.Epoch = m.b.leadershipOf(ctx, t, w.Partition)
+	return m.writeToLeader(ctx, placedPartition{t.Topic, w.Partition}, known, w)
+}
+
+// writeToLeader writes the marker w to the known leadership of p. If that fails during a reassignment, it asks all replicas
+// for a newer one, because a replica that has been removed from its Raft group no longer learns of elections.
+func (m markers) writeToLeader(ctx context.Context, p placedPartition, known peerState, w txn.Marker) error {
+	err := m.writeAt(ctx, known, w)
+	if err == nil || !p.record().Moving() {
+		return err
+	}
+	newest, found := m.b.leadersOf(ctx, []placedPartition{p})[p.id()]
+	if !found || newest.Epoch <= known.Epoch {
+		return err
+	}
+	return m.writeAt(ctx, newest, w)
+}
+
+// writeAt writes the marker w in exactly the given leadership of its partition.
+//
+// Below TV2, a late marker could end the producer's next transaction. So this node confirms that it is still the
+// coordinator, after it has learned that leadership. Its successor's markers then reach either the same leadership, which
+// remembers their session, or a later one, which rejects w for its leader epoch.
+func (m markers) writeAt(ctx context.Context, at peerState, w txn.Marker) error {
+	if at.Leader < 0 {
+		return fmt.Errorf("marker for %v: %w", w, kerr.NotLeaderForPartition)
+	}
+	if !w.TV2 && m.isReplaced(ctx, w) {
+		return fmt.Errorf("marker for %v: %w", w, kerr.NotCoordinator)
+	}
+	w.LeaderEpoch = at.Epoch
+	if at.Leader == m.b.nodeID() {
 		return m.writeLocalMarker(ctx, w)
 	}
-	w.LeaderEpoch = epoch
-	return m.writeRemoteMarker(ctx, leader, t.partitionID(int(w.Partition)), w)
-}
-
-// writeRemoteMarker has the node leader write the marker w to the partition id. If w.LeaderEpoch is out of date, it tries
-// once more with the epoch that the leader itself reports. A replica that a reassignment has removed from its group keeps an
-// old epoch until the reassignment ends.
-func (m markers) writeRemoteMarker(ctx context.Context, leader int32, id replication.PartitionID, w txn.Marker) error {
-	err := m.sendMarker(ctx, leader, w)
-	if !errors.Is(err, kerr.NotLeaderForPartition) {
-		return err
-	}
-	states := m.b.askStates(ctx, map[int32][]replication.PartitionID{leader: {id}})[leader]
-	if len(states) == 0 || states[0].Leader != leader || states[0].Epoch == w.LeaderEpoch {
-		return err
-	}
-	w.LeaderEpoch = states[0].Epoch
-	return m.sendMarker(ctx, leader, w)
-}
-
-func (m markers) sendMarker(ctx context.Context, leader int32, w txn.Marker) error {
-	result, err := m.b.askPeer[kafkaerr.Remote](ctx, leader, peerMarker, w)
+	result, err := m.b.askPeer[kafkaerr.Remote](ctx, at.Leader, peerMarker, w)
 	if err != nil {
 		return fmt.Errorf("marker for %v: %w", w, err)
 	}
-	return result.Err(leader)
+	return result.Err(at.Leader)
+}
+
+// isReplaced reports whether the coordinator that sends w may have a successor.
+func (m markers) isReplaced(ctx context.Context, w txn.Marker) bool {
+	_, p, err := m.b.topics.load().resolve(txnTopic, w.CoordinatorTopic, true, w.CoordinatorPartition)
+	if err != nil {
+		return true
+	}
+	l := p.Leadership()
+	return !l.Ready || l.Epoch != w.CoordinatorEpoch || p.ConfirmFenced(ctx)
 }
 
 // writeLocalMarker appends the marker w to a partition that this node leads, unless the partition's state shows that it

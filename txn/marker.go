@@ -47,7 +47,7 @@ type Marker struct {
 //
 // WriteMarker returns nil once the transaction has ended on the partition and the entry that ends it is committed.
 // After any error, the coordinator sends the same marker again. Unless ctx has ended, a failed attempt must therefore
-// have no effect once a later one has succeeded.
+// have no effect once a later one has succeeded, even if that came from the next coordinator.
 type Markers interface {
 	WriteMarker(ctx context.Context, m Marker) error
 }

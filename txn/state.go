@@ -136,10 +136,11 @@ func compareParticipants(a, b Participant) int {
 //   - A Prepare state is final: the only next state is the matching Complete state, whatever request, timeout or
 //     failover comes. It is stored before the first marker is sent, so all participants get the same outcome. Only
 //     an operator's abort (WriteTxnMarkers, KIP-664) bypasses the coordinator: as in Kafka, that partition then aborts
-//     even if the transaction commits.
+//     even if the transaction commits. Below TV2, this also relies on a replaced coordinator noticing that before it
+//     sends another marker, which the broker checks; see Markers.
 //   - A Complete state is stored only when each participant has committed its marker, or its topic is deleted. So the
 //     next transaction begins after the markers of this one. A participant that already has the marker's epoch, and no
-//     open transaction of the producer, confirms the marker without storing it.
+//     open transaction of the producer, commits an entry without offsets instead.
 //   - Participants is sorted, and has no duplicates. It only grows in Ongoing, is unchanged in the Prepare state, and is
 //     empty in Empty and the Complete states. So a marker is sent to each partition that was added.
 //   - The epoch of a producer id rises by one at a time, and never falls. It does not change from the start of a
