@@ -114,8 +114,8 @@ func (m markers) isReplaced(ctx context.Context, w txn.Marker) bool {
 	return !l.Ready || l.Epoch != w.CoordinatorEpoch || p.ConfirmFenced(ctx)
 }
 
-// writeLocalMarker appends the marker w to a partition that this node leads, unless the partition's state shows that it
-// is a duplicate.
+// writeLocalMarker appends the marker w to a partition that this node leads. A duplicate commits an entry without
+// offsets instead.
 func (m markers) writeLocalMarker(ctx context.Context, w txn.Marker) error {
 	_, p, err := m.b.participant(w.Participant)
 	if err != nil {

@@ -33,7 +33,7 @@ const (
 
 // A proposal is a caller's request to append one entry, together with its progress and result.
 type proposal struct {
-	// The request.
+	// The request. checkMarker turns a repeated marker into KindVoid.
 	kind      log.Kind     // KindBatch, KindLogStart or, to wait for earlier entries, KindVoid
 	data      []byte       // the batch or the payload; not read once the caller may reuse it
 	lease     *lease.Lease // if not nil, keeps data readable after the caller has returned

@@ -30,9 +30,9 @@ type Marker struct {
 	TV2              bool  // use the rules of KIP-890 (WriteTxnMarkers v2 also has this field)
 	CoordinatorEpoch int32 // leader epoch of the __transaction_state partition
 	// CoordinatorPartition and Session identify the session in which the marker is sent. A marker is resent only in a
-	// later session, and a receiver that has accepted a session rejects earlier ones of the same coordinator partition
-	// (see Sessions). Otherwise, a late copy of a marker could end the next transaction of a TV1 producer, which has the
-	// same epoch.
+	// later session or to a later leader epoch, and a receiver that has accepted a session rejects earlier ones of the same
+	// coordinator partition (see Sessions). Otherwise, a late copy of a marker could end the next transaction of a TV1
+	// producer, which has the same epoch.
 	CoordinatorPartition int32
 	Session              int64
 	// CoordinatorTopic is the topic id of __transaction_state, which Markers may fill in. Coordinator epochs restart if
