@@ -332,8 +332,10 @@ func TestReplacedLeaderConfirmsNoMarker(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: lead.Guard(1)})
 		mark(t, lead, log.Marker{ProducerID: 1, Commit: true})
+		pass(2 * minCheckPause)
 		c.isolate(1)
-		c.elect(2)
+		c.campaign(2)
+		pass(time.Second) // much less than the lease of Raft's leader
 		next := c.partition(2)
 		mustAppend(t, next, Append{Batch: txnBatch(1, 0, 1), Acks: -1, Guard: next.Guard(1)})
 		if !lead.Leadership().Ready {
