@@ -61,6 +61,14 @@ func (t *T) configureGroup(group, name, value string) int16 {
 	return codeNone
 }
 
+// awaitConfigsApplied waits until the configs that all brokers describe are in effect. A broker of Kafka describes a
+// change before it applies it, but shows the next change only afterwards. Source: BrokerMetadataPublisher.onMetadataUpdate.
+func (t *T) awaitConfigsApplied() {
+	t.quietly(func() {
+		t.mustCode("config of another group", t.configureGroup(t.newGroup(), "share.auto.offset.reset", "earliest"), codeNone)
+	})
+}
+
 // alterGroup sets a config of a group, or deletes it if value is nil, and returns the error code.
 func (t *T) alterGroup(group, name string, value *string) int16 {
 	config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: value, Op: kmsg.IncrementalAlterConfigOpSet}
