@@ -31,7 +31,11 @@ func growing(node int32, more map[string]string) map[string]string {
 func openInMemory(t *testing.T, network *memnet.Network, properties map[string]string, lines *bytes.Buffer) *core {
 	t.Helper()
 	logger := slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelError}))
-	cfg := Config{Properties: properties, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Logger: logger}
+	return openUntilTestEnds(t, Config{Properties: properties, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Logger: logger})
+}
+
+func openUntilTestEnds(t *testing.T, cfg Config) *core {
+	t.Helper()
 	b, err := openCore(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

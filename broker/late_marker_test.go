@@ -63,16 +63,7 @@ func openMarkerCluster(t *testing.T) *markerCluster {
 	}
 	for id := int32(1); id <= 3; id++ {
 		cfg := Config{Properties: growing(id, withDefaultReplicas(3)), FS: vfs.NewMem(), Listen: network.Listen, Dial: dial}
-		b, err := openCore(t.Context(), cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := b.Close(context.Background()); err != nil {
-				t.Error(err)
-			}
-		})
-		c.brokers[id] = b
+		c.brokers[id] = openUntilTestEnds(t, cfg)
 	}
 	orders := withTopic(t, c.brokers[1], "orders", 1)
 	c.commit = txn.Marker{Participant: txn.Participant{TopicID: orders.ID, Topic: "orders"}, ProducerID: 7, Commit: true}
