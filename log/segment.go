@@ -103,7 +103,7 @@ func (h *hints) load(relative int64) (position int64, ok bool) {
 	return int64(hint & (1<<32 - 1)), hint != 0 && int64(hint>>32) == relative
 }
 
-// A view is the list of the log's segments at one moment. It never changes. Whoever changes the log first writes the
+// A view is the list of the log's segments at one moment. It never changes. The holder of Log.writer first writes the
 // files, and then stores a new view in Log.view. Only the installation of a snapshot stores an empty view before its files exist.
 // A view keeps no file open, so retention, compaction or a truncation can remove or shorten the files of an older view.
 // If a read fails for that reason, Log.retryRead repeats it with the current view.

@@ -34,8 +34,8 @@ import (
 //     term than that of the check, aborts the round: broken is set, and all unclaimed entries fail. So the stored part
 //     of a round is always a prefix of it, and each stored batch follows all batches that it was checked against.
 //   - pending is the number of entries in the phases proposed and storing. The round ends when that is 0.
-//   - end is the offset after the last batch that the round has stored, or 0 if there is none. So the original of a
-//     duplicate is stored if its last offset is below end, and otherwise the duplicate fails.
+//   - end is the offset after the last batch that the round has stored, or 0 if there is none. A retry in duplicates
+//     can succeed only if its last offset is below end, which shows that the round has stored the same batch.
 type round struct {
 	term        uint64 // in which the proposals were checked
 	firstTicket uint64

@@ -136,8 +136,8 @@ func compareParticipants(a, b Participant) int {
 //   - A Prepare state is final: the only next state is the matching Complete state, whatever request, timeout or
 //     failover comes. It is stored before the first marker is sent, so all participants get the same outcome. Only
 //     an operator's abort (WriteTxnMarkers, KIP-664) bypasses the coordinator: as in Kafka, that partition then aborts
-//     even if the transaction commits. Below TV2, this also relies on a replaced coordinator noticing that before it
-//     sends another marker, which the broker checks; see Markers.
+//     even if the transaction commits. Below TV2, a replaced coordinator must also send no more markers, so the
+//     broker confirms the coordinator's leadership before each one.
 //   - A Complete state is stored only when each participant has committed its marker, or its topic is deleted. So the
 //     next transaction begins after the markers of this one. A participant that already has the marker's epoch, and no
 //     open transaction of the producer, commits an entry without offsets instead.
